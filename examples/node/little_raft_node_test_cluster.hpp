@@ -189,8 +189,7 @@ class NodeTestCluster {
     std::uint64_t reachable_node_version() {
         std::uint64_t version = 1;
         if constexpr (node::detail::DeclaresVersion<M>)
-            if (site_.cluster_version() >= node::detail::version_of_programs)
-                version = node::detail::declared_version<M>();
+            version = node::detail::declared_version<M>();
         for (std::size_t index = 0; index < size(); ++index)
             version = std::min(version, options(index).hold_version.value_or(version));
         return version;

@@ -101,7 +101,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     little_raft_order_exceptions(${program})
     little_raft_wrap_system_calls(${program} ${sources})
     if(program MATCHES "^node_(two_programs|listed_fields)")
-        # These specialize a template of the node, so they need their own namespaces.
+        # One checks the names of its types, and the other specializes a template, so they need their own namespaces.
         target_sources(${program} PRIVATE ${sources})
     else()
         little_raft_add_unit(${program} ${program} tests ${sources} GLOBAL ${own_fixtures})

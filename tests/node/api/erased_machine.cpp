@@ -90,8 +90,7 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
     CHECK(service.answer_type == other_state.answer_type);
     CHECK(service.answer_type != other_answer.answer_type);
     CHECK(service.state_type != other_state.state_type);
-    CHECK(service.program != other_state.program);
-    CHECK(service.program != other_answer.program);
+    CHECK(service.state_type != other_answer.state_type);
 
     CHECK(identity_of<std::vector<std::int32_t>>() == identity_of<std::vector<std::int64_t>>());
     CHECK(identity_of<std::vector<float>>() != identity_of<std::vector<double>>());

@@ -174,7 +174,6 @@ TEST_CASE("options_that_only_a_program_can_set_are_checked_too") {
     check({.lease_drift = 0s}, "");
     check({.lease_drift = -1ms}, "--lease-drift");
     check({.log_bytes_max = 0}, "--log-bytes-max");
-    check({.cluster_version_max = 0}, "--cluster-version-max");
     check({.moves = {{{0}, "a:1"}}}, "positive integer");
     NodeOptions large;
     for (std::uint64_t id = 1; id <= 100; ++id)

@@ -94,19 +94,6 @@ TEST_CASE("join_removes_a_predecessor_that_has_outlasted_the_addition_of_the_lea
     CHECK(leader.change_after(9, 3, 4s) == "1 2 9L");
 }
 
-TEST_CASE("join_removes_a_lost_member_while_an_addition_waits_for_a_snapshot") {
-    Leader leader;
-    leader.changes.may_add = [] { return false; };
-    CHECK(leader.change_after(9, 3) == "");
-    CHECK(leader.change_after(8, 8, 4s) == "");
-    CHECK(!leader.changes.drop_successor());
-    CHECK(leader.change_after(9, 3, 1900ms) == "");
-    REQUIRE(leader.changes.drop_successor());
-    CHECK(leader.change_after(9, 3) == "1 2");
-    leader.changes.may_add = [] { return true; };
-    CHECK(leader.change_after(9, 3) == "1 2 8L");
-}
-
 TEST_CASE("join_counts_the_silence_of_each_member_apart") {
     Leader leader;
     CHECK(leader.change_after(9, 3) == "");

@@ -124,7 +124,7 @@ TEST_CASE("streams_hold_huge_structs") {
     const Depot depot = make_depot();
     for (const std::uint64_t huge_from : {0U, 100U, 5000U}) {
         Medium medium;
-        medium.write(depot, {64, true, huge_from});
+        medium.write(depot, {64, huge_from});
         CHECK(!from_bytes<Depot>(medium.bytes));
         Depot read;
         CHECK(medium.read(read, 16));
@@ -137,7 +137,6 @@ TEST_CASE("streams_hold_huge_structs") {
         CHECK(medium.read(later, 16));
         CHECK(later.second == depot.second);
         CHECK(later.added == 5);
-        CHECK_THROWS_AS(Medium().write(depot, {64, false, huge_from}), std::length_error);
     }
 }
 
@@ -146,7 +145,7 @@ TEST_CASE("streams_refuse_what_is_cut_short") {
     depot.first.rows = {{1, {"one", {1}}}, {2, {"two", {2, 300}}}};
     for (const std::uint64_t huge_from : {0U, 12U, 1000U}) {
         Medium whole;
-        whole.write(depot, {8, true, huge_from});
+        whole.write(depot, {8, huge_from});
         for (std::size_t size = 0; size < whole.bytes.size(); ++size) {
             Depot read;
             CHECK(!Medium{whole.bytes.substr(0, size)}.read(read, 8));
@@ -181,7 +180,7 @@ TEST_CASE("stream_writer_holds_less_than_a_block") {
 
 TEST_CASE("stream_writer_marks_a_struct_as_huge_from_its_limit_on") {
     const auto struct_of = [](const std::string& body, std::size_t block_bytes) {
-        Written written({block_bytes, true, /*huge_from=*/4});
+        Written written({block_bytes, /*huge_from=*/4});
         written.out.number(7).nested([&] { written.out.raw(body); }).flush();
         return written.bytes;
     };

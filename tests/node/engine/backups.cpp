@@ -156,7 +156,7 @@ TEST_CASE("backup_names_what_is_applied_and_the_types_of_its_program") {
     CHECK_THROWS(Types::check_backup("/backups/file", shape_with<std::string>()));
     DrivenMachine restored(site.process, "/restored");
     restored.keeper.load(site.open());
-    CHECK(restored.machine.cluster_version() == first_cluster_version);
+    CHECK(restored.machine.cluster_version() == site.replica.machine.cluster_version());
 }
 
 TEST_CASE("backup_follows_another_however_that_has_ended") {

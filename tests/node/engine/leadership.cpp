@@ -125,7 +125,7 @@ TEST_CASE("leadership_sleeps_until_its_timer_for_10_to_1000_milliseconds") {
         {1us, 10}, {300ms, 300}, {1h, 1000}, {0s, 0}, {-1h, 0}};
     for (const auto& row : rows) {
         Leading leader;
-        leader.replica.begin_cluster(version_of_services);
+        leader.replica.begin_cluster();
         leader.set_timer(row.first);
         CHECK(leader.advance() == row.second);
         CHECK(leader.has_proposed() == (row.second == 0));
@@ -219,7 +219,7 @@ TEST_CASE("leadership_wakes_for_its_timer") {
 TEST_CASE("leadership_holds_a_timer_back") {
     CHECK([] {
         Leading early;
-        early.replica.begin_cluster(version_of_ordered_batches);
+        early.replica.begin_cluster(minimum_cluster_version - 1);
         early.set_timer(0s);
         return !early.proposes_timer_after(1s);
     }());

@@ -18,12 +18,6 @@ bool is_between(Duration time, Duration least, Duration most) {
     return time >= least && time <= most;
 }
 
-Call keyed_command(const std::string& command) {
-    return {.kind = Call::submit,
-            .bytes = to_bytes(Conditions{"key " + command}) + command,
-            .has_conditions = true};
-}
-
 template <class Command>
 std::string shape_with() {
     const DescribedType type = ShapeBuilder::type_of<Command>();
@@ -346,34 +340,10 @@ TEST_CASE("loop_shows_the_expected_wait_until_it_ends") {
     CHECK(cluster[1].status().expected_wait == Duration{});
 }
 
-TEST_CASE("loop_refuses_what_needs_a_later_cluster_version_after_a_grace") {
-    for (const Duration heartbeat : {50ms, 200ms}) {
-        const Duration grace = std::max<Duration>(20 * heartbeat, 2s);
-        LoopCluster cluster(2, heartbeat);
-        cluster[2].options.cluster_version_max = version_of_ordered_batches;
-        cluster.begin();
-        const Ending &keyed = cluster.ask(1, keyed_command("a")),
-                     &behind = cluster.ask(1, {Call::submit, "b"}),
-                     &verify = cluster.ask(1, {Call::verify});
-        CHECK(is_between(cluster.wait_for(keyed), grace - 400ms, grace - 200ms));
-        cluster.wait_for(behind);
-        CHECK(keyed.is("not_done", "needs cluster version 3"));
-        CHECK(verify.is("not_done", "needs cluster version 3"));
-        CHECK(behind.text == "b");
-
-        // Without a leader, it does not know the cluster's version.
-        cluster.kill(1);
-        cluster.run_for(grace + 20 * heartbeat);
-        CHECK(cluster.finish(2, keyed_command("c"), 100ms).is("not_done", "no leader"));
-    }
-}
-
 TEST_CASE("loop_compares_states_and_reports_a_divergence") {
     LoopCluster cluster(2, 50ms);
-    cluster.for_each([](LoopSite& site) { site.options.cluster_version_max = 3; });
     cluster[2].monitor.emplace("cluster");
     cluster.begin();
-    cluster.run_for(2s);  // The grace for the cluster version is over.
     const auto verify = [&] {
         return from_bytes<NodeVerification>(cluster.finish(2, {Call::verify}).text).value();
     };
@@ -536,7 +506,6 @@ TEST_CASE("loop_refuses_a_start_that_does_not_fit_its_directory") {
     CHECK(site.log.count("will create a second, empty cluster") == 1);
     const char* why = "version";
     SUBCASE("an earlier machine") { site.service.version_max = 1; }
-    SUBCASE("an earlier cluster version") { site.options.cluster_version_max = 3; }
     SUBCASE("a hold that it cannot keep") {
         site.service.version_min = 2;
         site.options.hold_version = 1;
@@ -563,15 +532,12 @@ TEST_CASE("loop_closes_the_session_of_a_killed_process") {
 }
 
 TEST_CASE("loop_keeps_out_a_command_that_a_member_cannot_read") {
-    for (const std::uint64_t version : {version_of_services, version_of_programs}) {
-        LoopCluster cluster(2);
-        cluster.for_each([&](LoopSite& site) { site.options.cluster_version_max = version; });
-        cluster[1].service.shape = shape_with<Wide>();
-        cluster[2].service.shape = shape_with<Narrow>();
-        cluster.begin();
-        CHECK(cluster.finish(1, {Call::submit, to_bytes(Wide("x"))}).is("not_done", "replica 2"));
-        CHECK(cluster.finish(1, {Call::submit, to_bytes(Wide(1))}).kind == "done");
-    }
+    LoopCluster cluster(2);
+    cluster[1].service.shape = shape_with<Wide>();
+    cluster[2].service.shape = shape_with<Narrow>();
+    cluster.begin();
+    CHECK(cluster.finish(1, {Call::submit, to_bytes(Wide("x"))}).is("not_done", "replica 2"));
+    CHECK(cluster.finish(1, {Call::submit, to_bytes(Wide(1))}).kind == "done");
 }
 
 TEST_CASE("loop_takes_no_orders_from_a_replica_that_is_no_member") {

@@ -226,6 +226,21 @@ TEST_CASE("offline_replay_names_each_command_and_changes_nothing") {
     CHECK(site.state() == "abc");
 }
 
+TEST_CASE("offline_recovery_begins_at_the_minimum_cluster_version_or_at_that_of_its_data") {
+    for (const std::uint64_t version : {first_cluster_version, latest_cluster_version + 1}) {
+        Stopped site;
+        simulation::Process::current->tuning.has_next_cluster_version = true;
+        site.append(6, {{2}, Proposal{.command = RaiseClusterVersion{version}}});
+        site.back_up();
+        NodeOptions restore{.address = address_of(7).text(), .restore = "/backup"};
+        restore.cluster_version_max = std::max(version, minimum_cluster_version) - 1;
+        CHECK(contains(site.run(restore), "--cluster-version-max"));
+        ++restore.cluster_version_max;
+        CHECK(contains(site.run(restore), "a new cluster"));
+        CHECK(site.origin().cluster_version == restore.cluster_version_max);
+    }
+}
+
 TEST_CASE("offline_replay_records_no_upgrade") {
     Stopped site;
     site.service.version_max = 2;
@@ -237,11 +252,7 @@ TEST_CASE("offline_replay_records_no_upgrade") {
 
     site.back_up();
     NodeOptions restore{.address = address_of(7).text(), .restore = "/backup"};
-    restore.cluster_version_max = version_of_programs - 1;
-    CHECK(contains(site.run(restore), "the data contains upgrades of the state machine"));
-    restore.cluster_version_max = version_of_programs;
     CHECK(contains(site.run(restore), "a new cluster"));
-    CHECK(site.origin().cluster_version == version_of_programs);
     CHECK(site.origin().node_version == 2);
 }
 

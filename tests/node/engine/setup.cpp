@@ -12,18 +12,16 @@ const std::string good_secret = "sixteen bytes or more";
 }  // namespace
 
 TEST_CASE("setup_checks_the_options_for_versions") {
-    const auto check = [](std::uint64_t version_min, std::optional<std::uint64_t> hold,
-                          std::uint64_t cluster_max) {
+    const auto check = [](std::uint64_t version_min, std::optional<std::uint64_t> hold) {
         Service service;
         service.version_min = version_min;
         service.version_max = 5;
-        check_version_options({.cluster_version_max = cluster_max, .hold_version = hold}, service);
+        check_version_options({.hold_version = hold}, service);
     };
-    CHECK_NOTHROW(check(1, {}, first_cluster_version));
-    CHECK_NOTHROW(check(3, {}, version_of_programs));
-    CHECK_NOTHROW(check(3, 3, version_of_programs));
-    CHECK_THROWS_WITH(check(3, 2, version_of_programs), doctest::Contains("--hold-version"));
-    CHECK_THROWS_WITH(check(2, {}, version_of_services), doctest::Contains("cluster version 4"));
+    CHECK_NOTHROW(check(1, {}));
+    CHECK_NOTHROW(check(3, {}));
+    CHECK_NOTHROW(check(3, 3));
+    CHECK_THROWS_WITH(check(3, 2), doctest::Contains("--hold-version"));
 }
 
 TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
@@ -52,7 +50,10 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
     CHECK(describe_members(made.start.members.value()) == "1 2 3");
     CHECK(made.cluster_version_max == latest_cluster_version);
     CHECK(made.cluster_version_of_log_blocks == version_of_programs);
-    CHECK(of({.join = true, .cluster_version_max = 2}).cluster_version_max == 2);
+    simulation::Process::current->tuning.has_next_cluster_version = true;
+    CHECK(of({.join = true}).cluster_version_max == latest_cluster_version + 1);
+    CHECK(of({.join = true, .cluster_version_max = 5}).cluster_version_max == 5);
+    CHECK_THROWS_AS(of({.join = true, .cluster_version_max = 4}), std::invalid_argument);
     Logger{made.on_event}.info("heard");
     CHECK(log.count("heard") == 1);
 }
@@ -117,10 +118,10 @@ TEST_CASE("setup_gives_the_transport_its_options") {
                       .tls_key = "key",
                       .election_timeout = 2s,
                       .on_event = log.logger().hook,
-                      .cluster_version_max = 3,
+                      .cluster_version_max = 5,
                       .also_secret = "another secret"};
     given.test_hooks.redirect = [](const std::string&) { return address_of(5); };
-    const auto made = transport_options(given, {"localhost:1"});
+    const auto made = transport_options(given, {"localhost:1"}, {.has_next_cluster_version = true});
     CHECK(made.id == ReplicaId{2});
     CHECK(made.cluster == "name");
     CHECK(made.secret == good_secret);
@@ -129,7 +130,7 @@ TEST_CASE("setup_gives_the_transport_its_options") {
     CHECK(made.tls_certificate == "certificate");
     CHECK(made.tls_key == "key");
     CHECK(made.handshake_timeout == 8s);
-    CHECK(made.cluster_version_max == 3);
+    CHECK(made.cluster_version_max == 5);
     CHECK(made.redirect("").text() == address_of(5).text());
     Logger{made.on_event}.info("heard");
     CHECK(log.count("heard") == 1);

@@ -116,7 +116,7 @@ TEST_CASE("call_forms_of_operators_with_a_callback_do_what_they_say") {
     const auto has_members = [&](std::size_t count) {
         return eventually([&] { return replica.status().membership.members.size() == count; });
     };
-    replica.submit("x", {.key = "waits for the cluster version"}).get();
+    replica.submit("x", {.key = "first"}).get();
     auto verified = called_back<NodeVerification>([&](auto done) { replica.verify(done); });
     CHECK(verified.get().all_agree());
     CHECK(!order([&](auto done) { replica.transfer({1}, done); }));

@@ -71,10 +71,6 @@ TEST_CASE("import_begins_a_cluster_on_disk") {
     Scratch scratch;
     NodeOptions founder = without_members(scratch, 1);
     const auto fill = [](Journal& machine) { std::ofstream(machine.path) << "old:1 old\n"; };
-    founder.cluster_version_max = 4;
-    CHECK_THROWS_WITH(Node<Journal>::import_data(founder, nested_journal(), fill),
-                      doctest::Contains("cluster version 5"));
-    founder.cluster_version_max = UINT64_MAX;
     Node<Journal>::import_data(founder, nested_journal(), [&](Journal& machine) {
         fill(machine);
         machine.open(machine.path.parent_path());
@@ -95,51 +91,9 @@ TEST_CASE("subdirectories_reach_new_replicas_and_backups") {
         check_nested(second, joining(scratch, 2), "a");
         first.backup(restore.restore = scratch.path + "/backup").get();
     }
-    restore.cluster_version_max = 4;
-    CHECK_THROWS_WITH(Node<Journal>::recover(restore, nested_journal()),
-                      doctest::Contains("cluster version 5"));
-    restore.cluster_version_max = UINT64_MAX;
     Node<Journal>::recover(restore, nested_journal());
     Node<Journal> restored(without_members(scratch, 3));
     check_nested(restored, restore, "a");
-}
-
-TEST_CASE("subdirectories_wait_for_their_cluster_version") {
-    Scratch scratch;
-    NodeOptions held = sole_voter(scratch);
-    held.cluster_version_max = 4;
-    Node<Journal> node(held, nested_journal());
-    node.submit("a").get();
-    CHECK_THROWS_WITH(node.snapshot().get(), doctest::Contains("needs cluster version 5"));
-    CHECK(node.status().raft.snapshot.index == Index{});
-}
-
-TEST_CASE("subdirectories_get_their_cluster_version_when_the_log_is_full") {
-    const auto configure = [](std::size_t index, NodeOptions& options) {
-        options.log_bytes_max = 2'000;
-        if (index == 2) options.cluster_version_max = 4;
-    };
-    NodeTestCluster<Journal> nodes(cluster_of(3, configure),
-                                   [](std::size_t) { return nested_journal(); });
-    REQUIRE(eventually([&] {
-        return error_of(nodes[0].submit(std::string(25'000, 'a'), 1s)) &&
-               nodes[0].status().raft.log_bytes_since_snapshot > 20'000;
-    }));
-    nodes.stop(2);
-    nodes.options(2).cluster_version_max = NodeOptions().cluster_version_max;
-    nodes.restart(2);
-    REQUIRE(eventually([&] { return nodes[0].status().raft.snapshot.index > Index{}; }));
-    // Commands are refused until this replica has heard that a majority has saved.
-    const auto has_room = [&] {
-        try {
-            nodes[0].submit("b").get();
-            return true;
-        } catch (const NodeError& error) {
-            REQUIRE(error.reason() == NodeError::Reason::no_room);
-            return false;
-        }
-    };
-    CHECK(eventually(has_room));
 }
 
 TEST_CASE("subdirectories_must_have_no_symbolic_links") {

@@ -242,7 +242,7 @@ TEST_CASE("node_delivers_large_answers_and_keeps_few") {
         while (future.wait_for(0s) != std::future_status::ready) io.run_one();
         return future.get();
     };
-    get(alone.submit({}, {.key = "waits for cluster version 3"}));
+    get(alone.submit({}, {.key = "first"}));
     const std::string letters = "abcdefghijkl";
     std::vector<std::future<std::string>> answers;
     for (const char letter : letters) answers.push_back(alone.submit({letter, answer_bytes}));

@@ -183,9 +183,6 @@ TEST_CASE("versions_of_a_new_cluster_begin_at_the_minimum") {
     CHECK(cluster.submit(1, "a") == "^3a3");
     cluster.start(1, {1, 3});  // Its blank machine is at version 1.
     CHECK(cluster.submit(1, "b") == "^2^3a3b3");
-    cluster.options[1].cluster_version_max = 3;
-    CHECK_THROWS_WITH(cluster.start(1, {2, 3}),
-                      doctest::Contains("raise NodeOptions::cluster_version_max"));
     CHECK_THROWS_WITH(cluster.start(1, {2, 3, 1}),
                       doctest::Contains("NodeOptions::hold_version is below"));
 }
@@ -583,20 +580,6 @@ TEST_CASE("versions_are_shown_by_status_and_metrics") {
     CHECK(has(metrics, "\nmember_node_version{member=\"1\"} 3\n#"));
     CHECK(has(metrics,
               "member_holds_upgrade{member=\"1\"} 1\nmember_holds_upgrade{member=\"2\"} 0\n"));
-}
-
-TEST_CASE("versions_backup_names_the_lowest_cluster_version") {
-    using namespace node::detail;
-    Words machine;
-    ReplicatedState state(node::detail::service_of(machine), {});
-    const auto cluster_version_after = [&](const node::detail::Proposal& entry) {
-        state.apply(entry, [] { return false; });
-        ReplicatedState restored(node::detail::service_of(machine), {});
-        restored.load_own(state.begin_save_for_backup()());
-        return restored.cluster.version;
-    };
-    CHECK(cluster_version_after({.command = RaiseClusterVersion{version_of_programs}}) == 1);
-    CHECK(cluster_version_after({.command = RaiseNodeVersion{2}}) == version_of_programs);
 }
 
 TEST_CASE("versions_entries_in_any_order") {

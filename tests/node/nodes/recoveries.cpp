@@ -71,18 +71,6 @@ TEST_CASE("recovery_skips_indexes_and_terms") {
     CHECK(has(old.restore(1'000'000'000'001), "NodeOptions::index_gap must be"));
 }
 
-TEST_CASE("recovery_respects_the_highest_cluster_version") {
-    BackedUp old;
-    old.start.cluster_version_max = 1;
-    CHECK(has(old.restore(), "require cluster version 3"));
-    old.start.cluster_version_max = 3;
-    CHECK(has(old.restore(), "is now a new cluster"));
-    old.start.cluster_version_max = 1;
-    CHECK_THROWS_WITH(Node<Length>(old.start), doctest::Contains("needs cluster version 3"));
-    old.start.cluster_version_max = 3;
-    CHECK(Node<Length>(old.start).submit("other", {.key = "k"}).get() == 2);
-}
-
 TEST_CASE("recovery_from_a_damaged_backup_advises_another") {
     for (const char* ending : {"", ".types"}) {
         BackedUp old;

@@ -142,18 +142,6 @@ TEST_CASE("services_number_the_commands_of_a_client") {
     }
 }
 
-TEST_CASE("services_hold_sequence_numbers_back_below_their_cluster_version") {
-    Scratch scratch;
-    NodeOptions held_back = sole_voter(scratch);
-    held_back.cluster_version_max = 4;
-    std::optional<Node<Length>> node(std::in_place, held_back);
-    auto numbered = node->submit("x", {.key = "ann", .sequence = 1});
-    CHECK(node->submit("x", {.key = "behind"}).get() == 1);
-    CHECK(reason_of(std::move(numbered)) == NodeError::Reason::needs_version);
-    node.emplace(sole_voter(scratch));
-    CHECK(node->submit("x", {.key = "ann", .sequence = 1}).get() == 2);
-}
-
 TEST_CASE("services_name_the_reason_of_an_error") {
     using Reason = NodeError::Reason;
     NodeTestCluster<Length> nodes(cluster_of(2));
@@ -212,20 +200,6 @@ TEST_CASE("services_show_what_the_connected_members_advertise") {
     nodes.restart(0);
     for (std::size_t place = 0; place < 3; ++place)
         CHECK(shows(place, {{{1}, "moved"}, {{2}, "port 1"}}));
-}
-
-TEST_CASE("services_wait_for_the_cluster_version") {
-    Scratch scratch;
-    NodeOptions held_back = sole_voter(scratch);
-    held_back.cluster_version_max = 2;
-    Node<Length> node(held_back);
-    auto before = node.submit("a");
-    auto keyed = node.submit("b", {.key = "k"});
-    auto after = node.submit("c");
-    CHECK(error_of(node.verify()) == NodeError::not_done);
-    CHECK_THROWS_WITH(keyed.get(), doctest::Contains("cluster version 3"));
-    CHECK(before.get() == 1);
-    CHECK(after.get() == 2);
 }
 
 TEST_CASE("services_leader_work_follows_the_leader") {

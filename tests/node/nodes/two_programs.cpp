@@ -290,21 +290,6 @@ struct New {
     int limit = 5;
 };
 
-/// As with version 0.2.0 of the library, nobody learns its types.
-struct Silent : Old {};
-
-}  // namespace two_programs
-
-template <>
-little_raft::node::detail::Service little_raft::node::detail::service_of(
-    two_programs::Silent& machine) {
-    Service service = service_of<two_programs::Old>(machine);
-    service.shape.clear();
-    return service;
-}
-
-namespace two_programs {
-
 /// Empty if the call succeeds.
 template <class T>
 std::string refusal_of(std::future<T> future) {
@@ -376,14 +361,12 @@ NodeOptions accepting(NodeOptions options) {
 TEST_CASE("programs_new_command_waits_for_all_members") {
     Scratch scratch;
     NodeOptions first = sole_voter(scratch), second = joining(scratch, 2);
-    SUBCASE("with the register") {}
-    SUBCASE("before the register") { first.cluster_version_max = 3; }
     std::optional<Node<Old>> old(std::in_place, second);
     {
         Node<Old> leader(first);
         leader.add({{2}, own_address(2), true}).get();
         old->submit(Add{1}).get();
-        if (first.cluster_version_max >= 4) await_record(*old);
+        await_record(*old);
     }
     std::optional<Node<New>> leader(std::in_place, first);
     for (const bool is_down : {false, true}) {
@@ -407,53 +390,6 @@ TEST_CASE("programs_new_command_waits_for_all_members") {
     Node<New> upgraded(second);
     CHECK(eventually([&] { return refusal_of(leader->submit(Ban{1}, {.key = "ban"})).empty(); }));
     CHECK(upgraded.read(&New::banned).get() == std::set{1});
-}
-
-TEST_CASE("programs_member_goes_back_to_a_library_that_announces_nothing") {
-    Scratch scratch;
-    NodeOptions first = without_snapshots(sole_voter(scratch)), second = joining(scratch, 2);
-    first.cluster_version_max = 3;
-    Node<Old>(first).submit(Add{1}).get();
-    Node<New> leader(first);
-    {
-        Node<New> upgraded(second);
-        leader.add({{2}, own_address(2), true}).get();
-        upgraded.submit(ScaledAdd{1}).get();
-    }
-    second.test_hooks.is_new = false;
-    Node<Silent> rolled_back(second);
-    rolled_back.submit(Add{1}).get();
-    // The log refuses this command too, so the member never meets it.
-    const NodeSubmitOptions in_vain{.in_term = NodeLeadership{}};
-    CHECK(eventually(
-        [&] { return error_of(leader.submit(Ban{1}, in_vain)) == NodeError::not_done; }));
-    check_contains(refusal_of(leader.submit(Ban{1})), "replica 2 presumably cannot read");
-}
-
-TEST_CASE("programs_restarts_of_one_member_do_not_hide_the_return_of_another") {
-    Scratch scratch;
-    NodeOptions first = without_snapshots(sole_voter(scratch));
-    NodeOptions second = joining(scratch, 2), third = joining(scratch, 3);
-    first.cluster_version_max = 3;
-    Node<Old>(first).submit(Add{1}).get();
-    first.election_timeout = 500ms;  // A restart takes less time.
-    Node<New> leader(first);
-    for (NodeOptions* options : {&second, &third}) {
-        Node<New> member(*options);
-        leader.add({options->id, options->address, true}).get();
-        member.submit(ScaledAdd{1}).get();
-        options->test_hooks.is_new = false;
-    }
-    Node<Silent> rolled_back(second);
-    CHECK(eventually([&] {
-        Node<New>(third).submit(ScaledAdd{1}).get();
-        try {
-            leader.submit(Ban{1}, {.in_term = NodeLeadership{}}).get();
-        } catch (const NodeError& error) {
-            return std::string(error.what()).find("replica 2 presumably") != std::string::npos;
-        }
-        return false;
-    }));
 }
 
 TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
@@ -516,8 +452,6 @@ TEST_CASE("programs_old_newcomer_takes_only_what_it_reads_whole") {
         command = ScaledAdd{1, 2};
         finding = "it contains member 2";
         first.snapshot_every = 0;
-        SUBCASE("with the register") {}
-        SUBCASE("before the register") { first.cluster_version_max = 3; }
     }
     Node<New> leader(first);
     leader.submit(command).get();
@@ -663,8 +597,6 @@ struct Declared {
 TEST_CASE("programs_held_version_keeps_the_way_back") {
     Scratch scratch;
     NodeOptions held = sole_voter(scratch);
-    SUBCASE("with the register") {}
-    SUBCASE("before the register") { held.cluster_version_max = 3; }
     Node<Old>(held).submit(Add{1}).get();
     held.hold_version = 1;
     {
@@ -676,7 +608,6 @@ TEST_CASE("programs_held_version_keeps_the_way_back") {
         CHECK(node.submit(ScaledAdd{1}, {.needs_version = 1}).get() == 2);
     }
     CHECK(Node<Old>(held).read(&Old::sum).get() == 2);
-    held.cluster_version_max = NodeOptions().cluster_version_max;
     Node<Declared> node(held);
     node.release_version().get();
     CHECK(node.submit(Ban{1}, {.key = "once", .needs_version = 2}).get() == 3);

@@ -63,7 +63,7 @@ inline const std::vector<Feature> all{
     {"--replay", 5, {Step::replay}},
     {"--accept-changed-types", 4, {Step::accept_changed_types}},
     // Upgrades.
-    {"an earlier library", 5, {Step::switch_library}},
+    {"a held cluster version", 5, {Step::switch_version_hold}},
     {"mixed releases", 6, {Step::upgrade, Step::downgrade, Step::submit_novelties, Step::audit}},
     {"another type of answers", 6, {Step::upgrade, Step::downgrade, Step::submit_with_keys}},
     {"a migration", 6, {Step::upgrade_all, Step::submit_novelties, Step::interrupt_release}},
@@ -106,9 +106,6 @@ inline const std::vector<Exclusion> exclusions{
     {in_memory, in_memory, "a machine keeps its state in one way"},
     {in_memory, on_disk, "a machine keeps its state in one way"},
     {on_disk, {"timers without a context"}, "a database takes its position from the context"},
-    {{"subdirectories"},
-     {"an earlier library"},
-     "no such checkpoint is saved before cluster version 5"},
     {{"leases"}, {"reads without leases"}, "a run counts all its reads as one kind"},
     {{"leases"}, {"a jump of the steady clock"}, "leases require a bounded drift of that clock"},
 };
@@ -140,14 +137,12 @@ inline Names draw_names(Random& random) {
 }
 
 inline void configure_releases(Setup& setup, Random& random, const auto& has) {
-    setup.begins_with_old_library = has("an earlier library");
-    setup.old_cluster_version = 1 + random.below(node::detail::latest_cluster_version - 1);
+    setup.holds_cluster_version = has("a held cluster version");
     const bool needs_versions =
         has("a migration") || has("a held version") || has("release-version");
     if (!needs_versions && !has("mixed releases") && !has("another type of answers")) return;
     auto fits = [&](const Rollout& rollout) {
-        return (!needs_versions || rollout.releases.back().version > 1) &&
-               (!setup.begins_with_old_library || allows_old_library(rollout));
+        return !needs_versions || rollout.releases.back().version > 1;
     };
     do setup.rollout = draw_rollout(random, setup.initial_members);
     while (!fits(*setup.rollout));
@@ -156,8 +151,6 @@ inline void configure_releases(Setup& setup, Random& random, const auto& has) {
             draw_one_of(random, {Rollout::signed_number, Rollout::further_field});
         for (std::size_t& release : setup.rollout->first_releases) release = random.index(2);
     }
-    setup.old_cluster_version =
-        std::max(setup.old_cluster_version, node::detail::version_of_services);
     setup.uses_time = setup.timers_store_position = true;
 }
 
@@ -167,7 +160,7 @@ inline void configure(Setup& setup, Random& random, const Names& names) {
     setup.uses_auto_join = false;  // That would replace the steps of operators.
     setup.uses_init |=
         has("--auto-join");  // Otherwise it could join a second cluster of wiped founders.
-    setup.may_have_subdirectory = has("subdirectories");
+    setup.has_subdirectory = has("subdirectories");
     setup.storage = has("a database") || has("subdirectories") ? StateStorage::database
                     : has("a state as bytes")                  ? StateStorage::bytes
                     : has("streams off the loop")              ? StateStorage::streams_off_loop

@@ -13,13 +13,12 @@ using namespace schedule_runs;
 constexpr std::size_t share = 250;
 
 void run_usual_share(std::uint64_t number) {
-    run_schedules(
-        locks_subject(), from_seed(1 + (number - 1) * share, draw_schedule), share,
-        {"a database ahead of its log", "a divergence", "a load in a job", "a timer",
-         "a refusal for a term", "a refusal for too many keys", "a refusal for the cluster version",
-         "an answered retry whose term is over", "an answer to a client's later number",
-         "an old sequence number", "a forgotten client", "a read by lease",
-         "a read at a deposed leader", "a process that leads again"});
+    run_schedules(locks_subject(), from_seed(1 + (number - 1) * share, draw_schedule), share,
+                  {"a database ahead of its log", "a divergence", "a load in a job", "a timer",
+                   "a refusal for a term", "a refusal for too many keys",
+                   "an answered retry whose term is over", "an answer to a client's later number",
+                   "an old sequence number", "a forgotten client", "a read by lease",
+                   "a read at a deposed leader", "a process that leads again"});
 }
 
 void run_share_with_options(std::uint64_t number) {
@@ -72,7 +71,6 @@ Values drawn_values(const Setup& setup) {
     add("election_timeout", setup.election_timeout.count());
     add("snapshot_every", setup.snapshot_every);
     add("waiting_bytes_max", setup.waiting_bytes_max);
-    add("cluster_version_max", setup.old_cluster_version);
     add("leases", setup.uses_leases);
     add("lease_drift", setup.lease_drift.count());
     add("auto_join", setup.uses_auto_join);
@@ -82,7 +80,7 @@ Values drawn_values(const Setup& setup) {
     add("keeping", setup.storage);
     if (setup.uses_auto_join) return values;  // That decides the next two.
     add("init", setup.uses_init);
-    add("earlier program", setup.begins_with_old_library);
+    add("cluster_version_max", setup.holds_cluster_version);
     return values;
 }
 
@@ -137,7 +135,7 @@ TEST_CASE("an_address_is_claimed_only_when_its_member_is_up_again") {
 TEST_CASE("a_lost_member_is_replaced_before_snapshots_are_possible") {
     const Schedule schedule = draw_option_schedule(20261231006120);
     REQUIRE(schedule.setup.uses_auto_join);
-    REQUIRE(schedule.setup.has_subdirectory());
+    REQUIRE(schedule.setup.has_subdirectory);
     const RunResult result = run_schedule(locks_subject(), schedule);
     CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
     CHECK(result.has_recovered);

@@ -25,12 +25,6 @@ inline Rollout draw_rollout(Random& random, std::size_t initial_members) {
     return rollout;
 }
 
-/// Before cluster version 4, only needs_version protects a program from new commands. A release
-/// without the oldest rules needs that cluster version from the beginning.
-inline bool allows_old_library(const Rollout& rollout) {
-    return rollout.names_versions && rollout.releases.back().version_min == 1;
-}
-
 /// The kinds of steps that are added to the usual kinds.
 inline std::vector<Step::Kind> draw_upgrade_kinds(Random& random) {
     constexpr std::pair<Step::Kind, std::size_t> weights[] = {
@@ -64,16 +58,14 @@ inline Schedule draw_upgrade_schedule(std::uint64_t seed) {
     schedule.seed = seed;
     Setup& setup = schedule.setup;
     setup.rollout = draw_rollout(random, setup.initial_members);
-    setup.uses_auto_join = setup.may_have_subdirectory = false;
+    setup.uses_auto_join = setup.has_subdirectory = false;
     setup.uses_time = setup.timers_store_position = true;
     if (setup.storage == StateStorage::bytes) setup.storage = StateStorage::streams_off_loop;
-    const bool has_old_library =
-        setup.rollout->names_versions && random.one_in(3) && allows_old_library(*setup.rollout);
-    setup.begins_with_old_library = has_old_library;
-    setup.old_cluster_version = 3;
+    setup.holds_cluster_version = setup.rollout->names_versions && random.one_in(3);
     const std::vector<Step::Kind> kinds = draw_upgrade_kinds(random);
     for (Step& step : schedule.steps) {
-        if (step.kind == Step::switch_library && !has_old_library) step.kind = Step::upgrade;
+        if (step.kind == Step::switch_version_hold && !setup.holds_cluster_version)
+            step.kind = Step::upgrade;
         if (random.one_in(3)) step.kind = kinds[random.index(kinds.size())];
     }
     if (random.one_in(2)) begin_with_changes_of_members(random, schedule.steps);
@@ -89,10 +81,10 @@ inline Schedule draw_timer_trial_schedule(std::uint64_t seed) {
     Setup& setup = schedule.setup;
     setup.rollout = {{release<WithoutTimers, 1, 1>(), release<NewTypes, 1, 2>()}, {}, true};
     setup.rollout->first_releases.assign(setup.initial_members, Rollout::old_release);
-    setup.begins_with_old_library = false;
+    setup.holds_cluster_version = false;
     for (Step& step : schedule.steps) {
         const bool loses_data = step.kind >= Step::wipe && step.kind <= Step::restore;
-        if (loses_data || step.kind == Step::switch_library) step.kind = Step::upgrade_all;
+        if (loses_data || step.kind == Step::switch_version_hold) step.kind = Step::upgrade_all;
         if (step.kind == Step::submit) step.kind = Step::submit_with_timers;
     }
     schedule.steps.front().kind = Step::audit;
@@ -106,7 +98,7 @@ inline Schedule draw_paused_rollout_schedule(std::uint64_t seed) {
     schedule.seed = seed;
     Setup& setup = schedule.setup;
     setup.uses_auto_join = setup.uses_init = setup.uses_time = setup.timers_store_position = true;
-    setup.begins_with_old_library = setup.may_have_subdirectory = false;
+    setup.holds_cluster_version = setup.has_subdirectory = false;
     if (setup.storage == StateStorage::bytes) setup.storage = StateStorage::streams_off_loop;
     setup.rollout = {{release<OldTypes, 1, 1>(), release<NewTypes, 1, 2>()}, {}, true};
     setup.rollout->first_releases.assign(setup.initial_members, Rollout::new_release);
@@ -117,8 +109,8 @@ inline Schedule draw_paused_rollout_schedule(std::uint64_t seed) {
     return schedule;
 }
 
-/// A StragglerRun, and then a few of the usual steps. A quarter of the schedules upgrade only the
-/// library.
+/// A StragglerRun, and then a few of the usual steps. A quarter of the schedules raise only the
+/// cluster version.
 inline Schedule draw_straggler_schedule(std::uint64_t seed) {
     Random random(mix(seed, 6));
     const bool has_rollout = !random.one_in(4);
@@ -129,8 +121,7 @@ inline Schedule draw_straggler_schedule(std::uint64_t seed) {
         setup.rollout->first_releases.assign(setup.initial_members, Rollout::old_release);
     } else {
         setup.uses_auto_join = false;
-        setup.begins_with_old_library = true;
-        setup.old_cluster_version = 1 + random.below(3);
+        setup.holds_cluster_version = true;
     }
     schedule.steps.resize(10);
     schedule.steps.front().kind = Step::straggle;

@@ -70,7 +70,7 @@ TEST_CASE("upgrades_beside_auto_join") {
 TEST_CASE("upgrades_with_a_straggler") {
     Situations situations{"a straggler in a joint configuration"};
     for (const char* part : {"is a founder", "is a joined voter", "has replaced a founder",
-                             "is a learner", "has the new program", "has the earlier library",
+                             "is a learner", "has the new program", "holds the cluster version",
                              "has the old release", "holds the version", "runs", "is down",
                              "has never started", "is upgraded", "is removed", "is overridden"})
         situations.insert(std::string("a straggler that ") + part);

@@ -277,7 +277,7 @@ TEST_CASE("checkpoints_are_directories") {
     const auto seal = [&] { return seal_checkpoint<FailingDisk>(path, nullptr, ignore_bytes); };
     CHECK_THROWS_WITH(seal(), doctest::Contains("checkpoint() did not create"));
     fs::create_directories(path + "/tables");
-    CHECK(has_subdirectories(seal()));
+    CHECK(seal().at(0).name == "tables/");
 }
 
 TEST_CASE("checkpoints_name_nothing_outside_their_directory") {

@@ -137,16 +137,18 @@ TEST_CASE("calls_are_refused_at_once_while_the_lag_exceeds_their_timeout") {
 }
 
 TEST_CASE("calls_are_screened_from_the_first_proposal_on") {
-    Calling site([](Service& service) { service.version_max = 2; });
-    site.replica.keeper.state().cluster.version = version_of_services;
-    Ending early;
-    const std::string bytes = to_bytes(Conditions{.needs_version = 2});
-    PendingCommand command{never, early.of_call(), bytes.size(), {}, /*has_conditions=*/true};
-    site.calls.add_command(command, bytes, site.now);
+    using Wide = std::variant<int, std::string>;
+    Calling site([](Service& service) {
+        const DescribedType type = ShapeBuilder::type_of<Wide>();
+        service.shape = to_bytes(MachineShape{type.shape, type.shape, type.details, type.details});
+        service.type_history.previous_command = ShapeBuilder::type_of<std::variant<int>>();
+        service.version_max = 2;
+    });
+    const Ending& early = site.submit(to_bytes(Wide("text")));
     site.ask_leader();
     site.apply_sent();
     CHECK(site.ask_leader() == "");
-    CHECK(early.is("not_done", describe_needed_version(2, 1)));
+    CHECK(early.is("not_done", "a binary of version 1 cannot read"));
 }
 
 TEST_CASE("calls_of_several_members_do_not_replace_each_other") {

@@ -31,9 +31,9 @@ struct Flow {
                                      in_flight.empty() ? now : in_flight[0].mark.sent, now);
     }
     /// Returns the count of commands in the batch, or 0 if none may go.
-    std::size_t propose(bool pipelines = false) {
+    std::size_t propose() {
         if (!prepare()) return 0;
-        const CommandGroup group = control.take_batch(pipelines);
+        const CommandGroup group = control.take_batch();
         in_flight.push_back(control.on_proposed(++sequence, group, now));
         return group.commands.size();
     }
@@ -179,25 +179,16 @@ TEST_CASE("flow_refuses_late_commands_of_a_backlog_with_nothing_in_flight") {
 }
 
 TEST_CASE("flow_sends_a_backlog_in_several_batches") {
-    const auto batches = [](int commands, bool pipelines) {
+    const auto batches = [](int commands) {
         Flow flow;
         flow.add_many(commands, testing::detail::as_size(flow.control.window.size() / 16 - 1));
         int sent = 0;
-        while (const std::size_t size = flow.propose(pipelines)) sent += static_cast<int>(size);
+        while (const std::size_t size = flow.propose()) sent += static_cast<int>(size);
         CHECK(sent == 16);
         return flow.in_flight.size();
     };
-    CHECK(batches(16, true) == 1);
-    CHECK(batches(17, true) > 1);
-    CHECK(batches(17, false) == 1);
-}
-
-TEST_CASE("flow_makes_a_single_batch_last_for_a_round_trip") {
-    Flow flow;
-    flow.round_trips(1, 500ms);
-    flow.control.pace.on_apply_step(100, 100ms, true);
-    flow.add_many(1000);
-    CHECK(flow.propose(/*pipelines=*/false) >= 500);
+    CHECK(batches(16) == 1);
+    CHECK(batches(17) > 1);
 }
 
 TEST_CASE("flow_makes_no_batch_for_a_little_room") {
@@ -246,7 +237,7 @@ TEST_CASE("flow_has_slots_throughout_a_long_stall") {
     Time last_batch = {};
     for (const Time end = flow.now + 5s; flow.now < end; flow.now += 1ms) {
         flow.add();
-        if (flow.propose(true) > 0) last_batch = flow.now;
+        if (flow.propose() > 0) last_batch = flow.now;
     }
     CHECK(last_batch > flow.now - 2s);
 }
@@ -257,7 +248,7 @@ TEST_CASE("flow_bounds_the_work_in_flight_while_nothing_is_committed") {
     std::size_t commands = 0;
     for (int turn = 0; turn < 40; ++turn, flow.now += 20ms) {
         for (int count = 0; count < 5; ++count) flow.add(1s);
-        commands += flow.propose(true);
+        commands += flow.propose();
     }
     CHECK(commands < 60);  // Each takes 10 ms.
 }
@@ -267,8 +258,7 @@ TEST_CASE("flow_leaves_time_for_other_replicas_after_a_save") {
     flow.control.pace.on_apply_step(1000, 1s, true);
     const auto proposed_in_a_second = [&flow] {
         std::size_t commands = 0;
-        for (int turn = 0; turn < 200; ++turn, flow.settle_after(5ms))
-            commands += flow.propose(true);
+        for (int turn = 0; turn < 200; ++turn, flow.settle_after(5ms)) commands += flow.propose();
         return commands;
     };
     const auto save = [&flow](Duration timeout) {

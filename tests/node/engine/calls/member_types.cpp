@@ -30,8 +30,7 @@ std::string refusal_by(const CommandGate& gate, const Conditions& conditions = {
 
 /// Replica 1 of three. It runs the present program, and has run the earlier one before.
 struct Typed {
-    explicit Typed(std::uint64_t cluster_version = version_of_programs,
-                   const std::function<void(Service&)>& adapt = {})
+    explicit Typed(const std::function<void(Service&)>& adapt = {})
         : replica(process, "/data", [&adapt](Service& service) {
               service.shape = shape_with<Present>();
               service.type_history.previous_command = ShapeBuilder::type_of<Earlier>();
@@ -41,7 +40,7 @@ struct Typed {
           }) {
         view.establish({three_voters});
         replica.machine.note_members(view.membership());
-        replica.begin_cluster(cluster_version);
+        replica.begin_cluster();
     }
 
     /// Returns whom it has asked ("2?") and answered ("2!") since the last call.
@@ -104,7 +103,7 @@ TEST_CASE("member_types_are_asked_for_once_after_each_connect") {
 }
 
 TEST_CASE("member_types_do_not_matter_to_a_program_without_a_shape") {
-    Typed site(version_of_services, [](Service& service) { service.shape.clear(); });
+    Typed site([](Service& service) { service.shape.clear(); });
     site.types.on({2}, {shape_with<Earlier>(false), /*wants_reply=*/true});
     CHECK(site.advance() == "");
     CHECK(!site.gate.is_active());
@@ -142,14 +141,12 @@ TEST_CASE("member_types_come_from_the_register_unless_a_connection_says_otherwis
     CHECK(site.refusal() == "");
 }
 
-TEST_CASE("member_types_are_presumed_of_a_member_that_does_not_answer") {
-    Typed site(version_of_services);
-    CHECK(contains(site.refusal(), "replicas 2, 3 presumably cannot"));
+TEST_CASE("member_types_are_asked_for_again_while_a_member_does_not_answer") {
+    Typed site;
+    site.advance();
     site.hear<Present>(2);
-    CHECK(contains(site.refusal(), "replica 3 presumably cannot"));
     site.hear<Present>(3);
-    site.advance(1min);
-    CHECK(site.refusal() == "");
+    CHECK(site.advance(1min) == "");
 
     // Each has two election timeouts to answer again, however many connects follow.
     for (int count = 0; count < 2; ++count) {
@@ -157,18 +154,16 @@ TEST_CASE("member_types_are_presumed_of_a_member_that_does_not_answer") {
         CHECK(site.advance() == "2?3?");
         site.hear<Present>(3);
         CHECK(site.advance(499ms) == "");
-        CHECK(site.refusal() == "");
     }
     CHECK(site.advance(3ms) == "2?");
-    CHECK(contains(site.refusal(), "replica 2 presumably cannot"));
     CHECK(site.advance(999ms) == "");
     CHECK(site.advance(2ms) == "2?");
     site.hear<Present>(2);
-    CHECK(site.refusal() == "");
+    CHECK(site.advance(1min) == "");
 }
 
 TEST_CASE("member_types_include_the_program_to_which_a_member_may_go_back") {
-    Typed site(version_of_programs, [](Service& service) { service.version_max = 3; });
+    Typed site([](Service& service) { service.version_max = 3; });
     CHECK(contains(site.refusal(), "a binary of version 1 cannot read"));
     site.cluster.shape_in_force = shape_with<Present>();
     CHECK(site.refusal() == "");
@@ -183,19 +178,6 @@ TEST_CASE("member_types_include_the_program_to_which_a_member_may_go_back") {
     site.hear<Present>(2);
     site.cluster.node_version = 3;
     CHECK(site.refusal() == "");
-}
-
-TEST_CASE("member_types_tell_the_gate_whether_the_log_checks_versions") {
-    for (const std::uint64_t version : {version_of_services, version_of_programs}) {
-        Typed site(version, [](Service& service) {
-            service.shape.clear();
-            service.version_max = 2;
-        });
-        site.advance();
-        CHECK(refusal_by(site.gate, {.needs_version = 1}) == "");
-        CHECK(refusal_by(site.gate, {.needs_version = 2}).empty() ==
-              (version == version_of_programs));
-    }
 }
 
 TEST_CASE("member_types_hold_timers_for_a_member_that_has_none") {
@@ -216,7 +198,7 @@ TEST_CASE("member_types_hold_timers_for_a_member_that_has_none") {
 }
 
 TEST_CASE("member_types_hold_timers_while_a_version_without_timers_is_in_force") {
-    Typed site(version_of_programs, [](Service& service) { service.version_max = 2; });
+    Typed site([](Service& service) { service.version_max = 2; });
     site.advance();
     CHECK(!site.guard.holds_timers);  // Nothing says that the earlier program had none.
     site.cluster.shape_in_force = shape_with<Present>(/*has_timers=*/false);
@@ -229,7 +211,7 @@ TEST_CASE("member_types_hold_timers_while_a_version_without_timers_is_in_force")
 }
 
 TEST_CASE("member_types_do_not_warn_a_program_that_has_no_timers_itself") {
-    Typed without(version_of_programs, [](Service& service) { service.on_timer = {}; });
+    Typed without([](Service& service) { service.on_timer = {}; });
     without.types.on({2}, {shape_with<Present>(/*has_timers=*/false)});
     CHECK(without.replica.log.count("on_timer") == 0);
 }
@@ -269,7 +251,7 @@ TEST_CASE("command_gate_lets_a_retry_pass") {
 TEST_CASE("command_gate_leaves_an_early_command_to_the_log_if_all_can_read_it") {
     const RetryTables tables(Tuning{});
     CommandGate gate(tables);
-    gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = true});
+    gate.set_version_in_force(2);
     gate.set_programs({earlier_program({})});
     CHECK(refusal_by(gate, {.needs_version = 3}) == "");
     CHECK(contains(refusal_by(gate, {.needs_version = 2}), "that version is still active"));
@@ -278,6 +260,4 @@ TEST_CASE("command_gate_leaves_an_early_command_to_the_log_if_all_can_read_it") 
     CHECK(refusal_by(gate, {.needs_version = 3}).starts_with(needs + "; the command contains"));
     CHECK(refusal_by(gate, {.needs_version = 2}).starts_with("not done: the command contains"));
     CHECK(refusal_by(gate, {.needs_version = 3}, 1) == "");
-    gate.set_versions({.in_force = 2, .own = 3, .is_checked_in_log = false});
-    CHECK(refusal_by(gate, {.needs_version = 3}, 1) == needs);
 }

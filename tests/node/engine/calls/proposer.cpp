@@ -65,9 +65,8 @@ Answer refusal_for(Answer::Refusal reason) { return {.bytes = "text", .refusal =
 class Model {
  public:
     explicit Model(std::uint64_t seed) : random_(seed) {
-        const std::uint64_t version = 1 + seed % version_of_services;
-        append({.command = RaiseClusterVersion{version}});
-        proposer_.set_cluster_version(version);
+        append({.command = RaiseClusterVersion{latest_cluster_version}});
+        proposer_.set_cluster_version(latest_cluster_version);
     }
 
     void step() {
@@ -214,35 +213,17 @@ TEST_CASE("proposer_refuses_only_a_command_that_is_too_large") {
     CHECK(side.submit(false, command_bytes_max).is_open());
 }
 
-TEST_CASE("proposer_uses_only_what_the_cluster_version_allows") {
-    for (std::uint64_t version = 1; version <= version_of_services; ++version) {
+TEST_CASE("proposer_holds_commands_back_below_the_minimum_cluster_version") {
+    for (std::uint64_t version = 1; version < minimum_cluster_version; ++version) {
         Submitting side(version);
-        side.submit();
+        const Ending& command = side.submit();
         side.open_session();
-        CHECK(side.next().value().get_cluster_version() == version);
-        side.submit();
-        CHECK(side.next().has_value() == (version >= version_of_ordered_batches));
+        CHECK(!side.next());
+        CHECK(!side.next(1min));
+        CHECK(command.is_open());
+        side.proposer.set_cluster_version(minimum_cluster_version);
+        CHECK(side.next().value().holds<StampedBatch>());
     }
-}
-
-TEST_CASE("proposer_holds_conditions_and_time_back_until_batches_are_stamped") {
-    for (const bool needs_time : {false, true})
-        for (const bool version_rises : {false, true}) {
-            Submitting side(version_of_ordered_batches);
-            side.proposer.set_needs_time(needs_time);
-            const Ending &before = side.submit(), &conditional = side.submit(true),
-                         &behind = side.submit();
-            side.open_session();
-            CHECK(side.next().has_value() == !needs_time);
-            CHECK(!side.next());
-            if (version_rises) side.proposer.set_cluster_version(version_of_services);
-            side.proposer.refuse_gated([](auto) { return "gated"; });
-            CHECK(conditional.is("not_done", "gated") == !version_rises);
-            const bool all_end = needs_time && !version_rises;
-            CHECK(before.is_open() == !all_end);
-            CHECK(behind.is_open() == !all_end);
-            CHECK(side.next().has_value() == !all_end);
-        }
 }
 
 TEST_CASE("proposer_closes_the_session_of_an_earlier_process_first") {

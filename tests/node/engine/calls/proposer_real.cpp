@@ -15,17 +15,24 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t kept_answer_bytes_max = node::detail::Tuning().kept_answer_bytes_max;
 
+struct WideWindow : SystemEnvironment {
+    static Tuning tuning() { return {.first_window = 256}; }
+};
+
 /// A machine that joins its commands. The test is its log and its clock.
 struct Side {
     Scratch scratch;
     DiskStorage<Proposal> storage{{scratch.path}, [] {}};
-    Commands commands{1000, 1s, random_number, {.first_window = 256}};
+    Calls<WideWindow> calls{1000, 1s};
+    Proposer& commands = calls.proposer();
     std::string state, heard;
-    Machine machine{
+    BasicMachine<WideWindow> machine{
         {[this](auto bytes) { return Answer{state += bytes}; },
          [this] { return to_saved_state(state); }, [this](auto bytes) { state = bytes; }},
         storage,
-        commands};
+        calls,
+        {},
+        LoopSignals::without_driver(storage)};
     Time now = {};
 
     Call call(Call::Kind kind, const std::string& bytes) {
@@ -54,13 +61,16 @@ struct Side {
         machine.set_snapshot({chunk.last_included, received});
         for (; machine.is_raft_state_busy(); std::this_thread::yield()) machine.advance();
     }
-    std::size_t saved_size() { return machine.state().begin_save()().size() + state.size(); }
+    std::size_t saved_size() {
+        return machine.keeper().state().begin_save()().size() + state.size();
+    }
     void expire_sessions() { apply({{}, 0, 0, OpenSession{1, 1}}); }
 };
 
 /// "a" waits, and the session is open.
 struct Opened : Side {
     Opened() {
+        apply({.command = RaiseClusterVersion{latest_cluster_version}});
         submit("a");
         Proposal open = next();
         for (int i = 0; i < 2; ++i) apply(open);
@@ -70,7 +80,6 @@ struct Opened : Side {
 /// "a", "b" and "c" are in flight, each in a batch of its own.
 struct Pipelined : Opened {
     Pipelined() {
-        apply({.command = node::detail::RaiseClusterVersion{2}});
         batches.push_back(commands.next(now).value());
         for (const char* command : {"b", "c"}) {
             submit(command);
@@ -90,8 +99,7 @@ TEST_CASE("commands_repeated") {
     Opened side;
     Proposal first = side.next();
     side.submit("b");
-    CHECK(!side.commands.next(side.now));
-    for (int i = 0; i < 2; ++i) {
+    while (!side.commands.is_idle()) {
         side.step();
         side.apply(first);
     }
@@ -217,7 +225,7 @@ TEST_CASE("commands_are_appended_once") {
     Opened side;
     const Proposal batch = side.next();
     auto is_taken = [&] {
-        side.machine.propose({1}, batch);
+        side.calls.proposals().add({1}, batch);
         return !side.machine.get_pending_transitions().empty();
     };
     for (auto end : {TransitionState::applied, TransitionState::outcome_unknown}) {
@@ -227,7 +235,7 @@ TEST_CASE("commands_are_appended_once") {
         side.machine.register_transition_state(batch.get_id(), end);
     }
     side.machine.register_transition_state(batch.get_id(), TransitionState::queued);
-    side.machine.on_leader_change();
+    side.calls.proposals().on_leader_change();
     CHECK(is_taken());
 }
 
@@ -272,7 +280,6 @@ TEST_CASE("commands_given_up_keep_their_room") {
 
 TEST_CASE("commands_pass_after_a_slow_time_and_a_lost_batch") {
     Opened side;
-    side.apply({.command = node::detail::RaiseClusterVersion{2}});
     for (const char* command : {"b", "lost"}) {
         side.step();  // Each takes a minute.
         side.submit(command);
@@ -287,28 +294,22 @@ TEST_CASE("commands_pass_after_a_slow_time_and_a_lost_batch") {
 }
 
 TEST_CASE("commands_with_large_answers_are_answered_and_not_kept") {
-    for (const std::uint64_t version : {2u, 3u}) {
-        Opened side;
-        side.apply({.command = node::detail::RaiseClusterVersion{version}});
-        side.state.assign(kept_answer_bytes_max / 2, 'x');
-        Side leader;
-        leader.copy(side);
-        for (int i = 0; i < 4; ++i) side.submit("b");
-        const Proposal batch = side.next();
-        for (Side* each : {&leader, static_cast<Side*>(&side)}) {
-            each->apply(batch);
-            const bool is_bounded =
-                each->machine.state().kept_answer_bytes() <= kept_answer_bytes_max;
-            CHECK(is_bounded == (version == 3));
-        }
-        CHECK(std::count(side.heard.begin(), side.heard.end(), 'a') == 5);
-        CHECK(side.commands.is_idle());
+    Opened side;
+    side.state.assign(kept_answer_bytes_max / 2, 'x');
+    Side leader;
+    leader.copy(side);
+    for (int i = 0; i < 4; ++i) side.submit("b");
+    const Proposal batch = side.next();
+    for (Side* each : {&leader, static_cast<Side*>(&side)}) {
+        each->apply(batch);
+        CHECK(each->machine.keeper().state().kept_answer_bytes() <= kept_answer_bytes_max);
     }
+    CHECK(std::count(side.heard.begin(), side.heard.end(), 'a') == 5);
+    CHECK(side.commands.is_idle());
 }
 
 TEST_CASE("commands_whose_answers_a_snapshot_lacks_are_applied_once") {
     Pipelined side;
-    side.apply({.command = node::detail::RaiseClusterVersion{3}});
     side.state.assign(kept_answer_bytes_max * 2 / 5, 'x');
     Side leader;
     leader.copy(side);

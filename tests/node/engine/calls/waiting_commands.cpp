@@ -16,7 +16,7 @@ struct CommandModel : Model {
         if (choice < 13) add();
         if (choice >= 13 && choice < 17 && !list.empty()) take(random.below(6), random.below(200));
         if (choice == 17 || choice == 18) expire();
-        if (choice == 19) refuse_conditions();
+        if (choice == 19) refuse_large();
         compare();
     }
 
@@ -25,10 +25,10 @@ struct CommandModel : Model {
         call.bytes = std::to_string(calls.size()) + std::string(random.index(60), '.');
         call.has_conditions = random.one_in(6);
         const bool is_small = !random.one_in(3);
-        queue.add(
-            {call.deadline, call.ending.of_call(), call.bytes.size(),
-             is_small ? nullptr : std::make_unique<std::string>(call.bytes), call.has_conditions},
-            is_small ? call.bytes : "");
+        queue.add({call.deadline, call.ending.of_call(), call.bytes.size(),
+                   is_small ? nullptr : std::make_unique<std::string>(call.bytes),
+                   call.has_conditions, /*frees=*/false, /*sequence=*/call.has_conditions},
+                  is_small ? call.bytes : "");
     }
 
     void take(std::uint64_t commands_max, std::uint64_t bytes_max) {
@@ -45,7 +45,7 @@ struct CommandModel : Model {
             REQUIRE(item.bytes == call.bytes);
             REQUIRE(item.has_conditions == call.has_conditions);
             REQUIRE((group.first_deadline <= call.deadline));
-            REQUIRE((group.cluster_version == version_of_services || !call.has_conditions));
+            REQUIRE((group.has_sequences || !call.has_conditions));
             succeed(command.ended, {});
             REQUIRE(call.ending.kind == "done");
             cost += sizeof(Call) + call.bytes.size();
@@ -61,9 +61,9 @@ struct CommandModel : Model {
         remove_overdue(list);
         REQUIRE(!queue.has_deadline_until(now));
     }
-    void refuse_conditions() {
-        queue.refuse_needing(version_of_services, "");
-        remove_ended(list, std::mem_fn(&Expected::has_conditions));
+    void refuse_large() {
+        queue.refuse_beyond({.usual = 40, .freeing = 40}, "");
+        remove_ended(list, [](const Expected& call) { return call.bytes.size() > 40; });
     }
 
     void compare() const {
@@ -75,8 +75,6 @@ struct CommandModel : Model {
         REQUIRE(queue.count() == list.size());
         REQUIRE(queue.empty() == list.empty());
         REQUIRE(queue.bytes() == list.size() + bytes);
-        if (!list.empty() && list.front()->has_conditions)
-            REQUIRE(queue.first_cluster_version_needed() == version_of_services);
     }
 
     WaitingCommands queue{group_cost_max};

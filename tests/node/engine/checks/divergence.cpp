@@ -66,26 +66,21 @@ struct Peer {
     }
     void advance() {
         comparison.advance(now += 1s, view);
-        gaps.advance(view, connects);
+        gaps.advance(view);
     }
-    void hear(const AnswerReport& report) {
-        comparison.on(other->status.id, report);
-        gaps.on(other->status.id, report);
-    }
+    void hear(const AnswerReport& report) { comparison.on(other->status.id, report); }
 
     MachineShape shape;
     const Service service{.apply = {},
                           .save = {},
                           .load = {},
                           .digest_state = [] { return StateDigest{}; },
-                          .program = shape.state_id,
                           .answer_type = shape.answer_id,
                           .state_type = shape.state_id};
     Peer* other = nullptr;
     ScriptedView view;
     Status status = status_with_leader(2);
     Time now = Time(1h);
-    std::uint64_t connects = 0;
     RecordedLog log;
     AnswerHistory history;
     SharedAnswers shared{shape};
@@ -157,7 +152,7 @@ TEST_CASE("answers_are_compared_once_their_range_is_applied") {
     replica.apply(1);
     replica.comparison.on({2}, {0, {0}, {2}, 3});
     replica.comparison.on({2}, {0, {2}, {3}, 5});
-    replica.comparison.on({3}, {/*program=*/1, {2}, {3}, 5});
+    replica.comparison.on({3}, {0, {2}, {3}, 5, /*answer_type=*/1});
     CHECK(replica.advance() == "");
     replica.apply(2);
     CHECK(replica.advance() == "");
@@ -203,15 +198,6 @@ TEST_CASE("alarms_are_stored_later_after_a_failure") {
     CHECK(site.stored() == 1);
     site.alarms.add({3}, {1}, {2}, false);
     CHECK(!site.file.is_idle());
-}
-
-TEST_CASE("alarms_compare_types_if_both_are_known_and_else_programs") {
-    for (const bool is_same_program : {false, true}) {
-        CHECK(are_comparable(5, 5, is_same_program));
-        CHECK(!are_comparable(5, 7, is_same_program));
-        CHECK(are_comparable(0, 5, is_same_program) == is_same_program);
-        CHECK(are_comparable(5, 0, is_same_program) == is_same_program);
-    }
 }
 
 TEST_CASE("alarms_come_only_from_answers_that_both_replicas_know") {
@@ -267,14 +253,12 @@ TEST_CASE("answers_before_a_type_was_known_raise_no_alarm") {
 
 TEST_CASE("answers_that_cannot_be_compared_are_shown_while_that_lasts") {
     TwoPrograms pair(answering_with<int>(), answering_with<std::string>());
-    SUBCASE("the member has announced its types") { pair.announce_shapes(); }
-    SUBCASE("the member has an earlier library") {}
+    pair.announce_shapes();
     for (int entries = 0; entries < 2; ++entries) CHECK(pair.answer(1, std::string("1")) == 0);
     REQUIRE(pair.one.gaps.all().size() == 2);
     CHECK(pair.one.gaps.all()[0].others == std::vector{ReplicaId{2}});
     CHECK(pair.one.log.count("answers cannot be compared with replica 2") == 1);
 
-    ++pair.one.connects;
     pair.one.shared.set_members({});
     pair.one.advance();
     CHECK(pair.one.gaps.all().empty());

@@ -29,8 +29,9 @@ struct Verifying {
         replica.apply(entry);
         return replica.status.last_applied;
     }
-    void hear(std::uint64_t from, Index index, std::uint64_t digest, std::uint64_t program = 0) {
-        verifications.on({from}, {program, index, StateDigest{digest}});
+    void hear(std::uint64_t from, Index index, std::uint64_t digest, std::uint64_t state_type = 0) {
+        verifications.on({from},
+                         {.index = index, .digest = StateDigest{digest}, .state_type = state_type});
     }
 
     /// Such as "=1 !2 ?3" for the same state, another state, and no comparison.
@@ -91,7 +92,7 @@ TEST_CASE("verify_names_each_member_once") {
         site.hear(3, index, 8);
         third = "!3";
     }
-    SUBCASE("another program") { site.hear(3, index, 8, /*program=*/1); }
+    SUBCASE("another program") { site.hear(3, index, 8, /*state_type=*/1); }
     SUBCASE("no digest") { site.verifications.on({3}, {0, index, {}, "it has restarted"}); }
     SUBCASE("no connection") { site.view.disconnected = {3}; }
     SUBCASE("no reply") { site.now += 9s; }

@@ -33,7 +33,7 @@ struct TableReplica {
 
     void fill_and_save(std::size_t commands) {
         run.begin_cluster();
-        run.apply({.command = RaiseClusterVersion{version_of_subdirectories}});
+        run.apply({.command = RaiseClusterVersion{latest_cluster_version}});
         while (records.size() < commands) run.apply_command("c");
         run.save();
     }

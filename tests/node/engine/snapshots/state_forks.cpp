@@ -74,7 +74,7 @@ TEST_CASE("fork_gives_the_same_bytes_and_digest_as_a_job") {
     Service service = service_of(machine);
     service.forks = true;
     // Small blocks make the writer go back to fill in sizes, and the last limit makes huge structs.
-    for (const StreamLimits limits : {StreamLimits{100}, {4096}, {100, true, 500}}) {
+    for (const StreamLimits limits : {StreamLimits{100}, {4096}, {100, 500}}) {
         std::string plain, forked;
         const auto into = [](std::string& file) {
             return [&file](std::uint64_t at, std::string_view bytes) {

@@ -242,7 +242,7 @@ TEST_CASE("state_job_passes_any_other_failure_of_a_load_on") {
     }
 }
 
-TEST_CASE("state_file_has_its_time_and_a_backup_the_lowest_cluster_version") {
+TEST_CASE("state_file_has_its_time_and_its_cluster_version") {
     TwoStates two(Saves::to_bytes);
     const ClusterState& loaded = two.follower.state.cluster;
     two.leader.apply({.command = RaiseClusterVersion{latest_cluster_version}});
@@ -256,7 +256,7 @@ TEST_CASE("state_file_has_its_time_and_a_backup_the_lowest_cluster_version") {
     CHECK(loaded.version == latest_cluster_version);
     CHECK(loaded.saved_at == now);
     two.follower.files.load(two.leader.back_up(), ignore_bytes);
-    CHECK(loaded.version == first_cluster_version);
+    CHECK(loaded.version == latest_cluster_version);
 }
 
 TEST_CASE("state_file_that_would_lose_a_member_does_not_reach_the_machine") {

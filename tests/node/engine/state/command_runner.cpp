@@ -126,7 +126,6 @@ TEST_CASE("runner_forgets_the_client_that_was_idle_longest") {
     CHECK(replica.answers.at(1).refusal == Answer::forgotten_client);
     CHECK(replica.answers.at(2).refusal == Answer::old_sequence);
     CHECK(replica.answers.at(3).bytes == "a3");
-    CHECK(replica.state.version_after_recovery() == version_of_sequences);
 }
 
 TEST_CASE("runner_stops_at_conditions_that_it_cannot_read") {

@@ -249,39 +249,16 @@ TEST_CASE("cluster_state_refuses_a_backup_at_a_version_that_the_program_lacks") 
         CHECK(contains(exception_text([&] { other->state.load_own(backup); }), "is at version 2"));
 }
 
-TEST_CASE("cluster_state_of_a_backup_or_recovery_needs_the_lowest_cluster_version") {
+TEST_CASE("cluster_state_of_a_backup_has_no_programs") {
     ScriptedState replica, restored;
     replica.begin_cluster();
     replica.apply(record_of(1, 3, "shape"));
-    std::uint64_t needed = first_cluster_version;
-    SUBCASE("plain commands") { replica.submit({{"a"}}); }
-    SUBCASE("a key") {
-        replica.submit({{"a", Conditions{"key"}}});
-        needed = version_of_services;
-    }
-    SUBCASE("an upgrade") {
-        replica.upgrade(2);
-        needed = version_of_programs;
-    }
     restored.state.load_own(replica.state.begin_save_for_backup()());
-    CHECK(restored.state.cluster.version == needed);
+    CHECK(restored.state.cluster.version == latest_cluster_version);
     CHECK(restored.state.cluster.programs.empty());
     restored.state.load_own(replica.state.begin_save()());
     CHECK(restored.state.cluster.version == latest_cluster_version);
     CHECK(restored.state.cluster.programs.size() == 1);
-    replica.state.force_new_cluster(std::string(identity_size, 'n'), {1});
-    CHECK(replica.state.cluster.version == needed);
-}
-
-TEST_CASE("cluster_state_allows_huge_structs_only_without_earlier_programs") {
-    ScriptedState replica;
-    replica.begin_cluster(version_of_services - 1);
-    CHECK(!replica.state.allows_huge_structs());
-    SUBCASE("the version has risen") {
-        replica.apply({.command = RaiseClusterVersion{version_of_services}});
-    }
-    SUBCASE("a recovery") { replica.state.force_new_cluster(replica.identity, {1}); }
-    CHECK(replica.state.allows_huge_structs());
 }
 
 TEST_CASE("cluster_state_loads_no_snapshot_that_the_program_does_not_know") {

@@ -116,9 +116,9 @@ TEST_CASE("upgrade_is_proposed_only_by_the_leader_of_a_cluster_that_knows_versio
     Rising site;
     CHECK(!site.raises());
     CHECK(site.members.said[1].program->in_force == 0);
-    site.replica.begin_cluster(version_of_programs - 1);
+    site.replica.begin_cluster(minimum_cluster_version - 1);
     CHECK(!site.upgrades.advance(site.now));
-    site.replica.apply({.command = RaiseClusterVersion{version_of_programs}});
+    site.replica.apply({.command = RaiseClusterVersion{minimum_cluster_version}});
     site.replica.status.leader = ReplicaId{2};
     CHECK(!site.raises());
     site.replica.status.leader = ReplicaId{1};
@@ -144,10 +144,6 @@ TEST_CASE("upgrade_names_the_member_that_holds_it_back") {
     SUBCASE("a hold") {
         site.members.start(3, {1, 2, 1});
         expected = {{3}, 2, 1, "runs with --hold-version 1"};
-    }
-    SUBCASE("a low cluster version") {
-        site.members.said[3].version_max = version_of_programs - 1;
-        expected.holds_back = "runs with --cluster-version-max";
     }
     SUBCASE("it is down") {
         site.members.said.erase(3);

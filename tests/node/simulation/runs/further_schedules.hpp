@@ -65,10 +65,9 @@ inline Schedule draw_option_schedule(std::uint64_t seed) {
     schedule.seed = seed;
     Setup& setup = schedule.setup;
     draw_options(random, setup);
-    setup.old_cluster_version = 1 + random.below(3);
     if (!has_rollback && random.one_in(8)) {
         setup.uses_auto_join = setup.uses_init = true;
-        setup.begins_with_old_library = false;
+        setup.holds_cluster_version = false;
     }
     setup.copies_on_write = random.one_in(4);
     if (random.one_in(4)) {
@@ -82,7 +81,7 @@ inline Schedule draw_option_schedule(std::uint64_t seed) {
 inline Setup draw_setup_for_load(Random& random) {
     Setup setup = draw_setup(random);
     setup.initial_members = draw_one_of<std::size_t>(random, {1, 3, 3, 3, 5});
-    setup.begins_with_old_library = false;
+    setup.holds_cluster_version = false;
     setup.snapshot_every = draw_one_of<std::uint64_t>(random, {100, 300});
     setup.waiting_bytes_max = draw_one_of<std::size_t>(random, {300'000, 64 << 20});
     setup.log_bytes_max = draw_one_of<std::uint64_t>(random, {500'000, 64 << 20});

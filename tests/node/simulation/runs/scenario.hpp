@@ -11,7 +11,7 @@ inline Setup default_setup() {
     Setup setup{.initial_members = 3,
                 .uses_init = false,
                 .uses_leases = false,
-                .begins_with_old_library = false,
+                .holds_cluster_version = false,
                 .snapshot_every = defaults.snapshot_every,
                 .waiting_bytes_max = defaults.waiting_bytes_max,
                 .tuning = {}};

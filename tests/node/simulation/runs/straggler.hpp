@@ -9,7 +9,7 @@ namespace little_raft::node::detail::simulation {
 
 struct Straggler {
     enum Place { founder, joined_voter, replacement, learner } place;
-    enum Lag { nothing, library, release, hold } lag;
+    enum Lag { nothing, cluster_hold, release, hold } lag;
     enum Presence { running, down, never_started } presence;
     enum Remedy { upgrade, removal, release_version } remedy;
 
@@ -18,7 +18,7 @@ struct Straggler {
         while (true) {
             const Straggler drawn{
                 draw_one_of(random, {founder, joined_voter, replacement, learner, learner}),
-                draw_one_of(random, {nothing, library, release, hold}),
+                draw_one_of(random, {nothing, cluster_hold, release, hold}),
                 draw_one_of(random, {running, running, down, never_started}),
                 draw_one_of(random, {upgrade, removal, release_version})};
             if (drawn.leaves_majority(setup) && drawn.holds_something_back(setup)) return drawn;
@@ -28,7 +28,7 @@ struct Straggler {
     std::vector<std::string> describe() const {
         constexpr const char* places[] = {"is a founder", "is a joined voter",
                                           "has replaced a founder", "is a learner"};
-        constexpr const char* lags[] = {"has the new program", "has the earlier library",
+        constexpr const char* lags[] = {"has the new program", "holds the cluster version",
                                         "has the old release", "holds the version"};
         constexpr const char* presences[] = {"runs", "is down", "has never started"};
         constexpr const char* remedies[] = {"is upgraded", "is removed", "is overridden"};
@@ -46,9 +46,9 @@ struct Straggler {
         const bool has_versions = setup.rollout && setup.rollout->releases.back().version > 1;
         if (remedy == release_version && (lag != hold || presence != running)) return false;
         if (lag == nothing)
-            return presence != running && (has_versions || setup.begins_with_old_library);
+            return presence != running && (has_versions || setup.holds_cluster_version);
         if (presence == never_started) return false;
-        if (lag == library) return setup.begins_with_old_library;
+        if (lag == cluster_hold) return setup.holds_cluster_version;
         return lag == hold ? has_versions : setup.rollout.has_value();
     }
 };
@@ -57,7 +57,7 @@ struct Straggler {
 class StragglerRun {
  public:
     /// `step` must be the first step of its schedule. All founders have the old release, if there
-    /// is a rollout, and otherwise the earlier library.
+    /// is a rollout, and otherwise they hold the cluster version.
     StragglerRun(SimulatedCluster& cluster, const Step& step)
         : cluster_(cluster), step_(step), random_(step.seed) {}
 
@@ -70,10 +70,10 @@ class StragglerRun {
         make_calls();
         enlist();
         leave_behind();
-        for (Computer* other : others_) deploy(*other, {}, /*has_old_library=*/false);
+        for (Computer* other : others_) deploy(*other, {}, /*holds_cluster_version=*/false);
         require_held_back();
         remedy();
-        await_versions(others_, latest_cluster_version, new_version());
+        await_versions(others_, world_.setup.latest_cluster_version(), new_version());
         if (laws_) require_novelty_done(cluster_, any_other());
     }
 
@@ -141,7 +141,7 @@ class StragglerRun {
         }
         straggler_ = &cluster_.add_computer();
         straggler_->deployment = others_.front()->deployment;
-        straggler_->runs_old_library = world_.setup.begins_with_old_library;
+        straggler_->holds_cluster_version = world_.setup.holds_cluster_version;
         cluster_.initialize(*straggler_);
         if (plan_.presence == Straggler::never_started) straggler_->stay_down_for(indefinitely);
         change_members(Call::add,
@@ -152,9 +152,9 @@ class StragglerRun {
         std::erase(others_, replaced);
     }
 
-    void deploy(Computer& at, const Deployment& deployment, bool has_old_library) {
+    void deploy(Computer& at, const Deployment& deployment, bool holds_cluster_version) {
         if (laws_) at.deployment = deployment;
-        at.runs_old_library = has_old_library;
+        at.holds_cluster_version = holds_cluster_version;
         at.crash(random_.one_in(3), 100ms);
         cluster_.run_for(draw_one_of<Duration>(random_, {200ms, 1s}));
     }
@@ -165,7 +165,7 @@ class StragglerRun {
         Deployment deployment;
         if (plan_.lag == Straggler::release) deployment.release = Rollout::old_release;
         if (plan_.lag == Straggler::hold) deployment.hold = old_version();
-        deploy(*straggler_, deployment, plan_.lag == Straggler::library);
+        deploy(*straggler_, deployment, plan_.lag == Straggler::cluster_hold);
         await_versions({straggler_}, 0, old_version());
         await_record();
         if (plan_.presence == Straggler::down) straggler_->crash(random_.one_in(2), indefinitely);
@@ -182,19 +182,22 @@ class StragglerRun {
         cluster_.run_for(time_to_announce);
     }
 
-    bool holds_library() const {
-        return world_.setup.begins_with_old_library &&
-               (plan_.lag == Straggler::library || plan_.presence != Straggler::running);
+    bool holds_back_cluster_version() const {
+        return world_.setup.holds_cluster_version &&
+               (plan_.lag == Straggler::cluster_hold || plan_.presence != Straggler::running);
     }
 
     void require_held_back() {
-        await_versions(others_, holds_library() ? 0 : latest_cluster_version, old_version());
+        await_versions(others_,
+                       holds_back_cluster_version() ? minimum_cluster_version
+                                                    : world_.setup.latest_cluster_version(),
+                       old_version());
         make_calls();
         for (const Computer* other : others_) {
             const NodeStatus status = other->status();
             auto detail = [&] { return fmt::format("not for replica {}", straggler_->id.value); };
             world_.verdict.require(
-                !holds_library() || status.cluster_version <= world_.setup.old_cluster_version,
+                !holds_back_cluster_version() || status.cluster_version <= minimum_cluster_version,
                 "the cluster version waits for all members", detail);
             world_.verdict.require(status.node_version == old_version(),
                                    "the version waits for all members", detail);
@@ -221,7 +224,7 @@ class StragglerRun {
         }
         others_.push_back(straggler_);
         if (plan_.remedy == Straggler::release_version) return require_release(cluster_, others_);
-        deploy(*straggler_, {}, /*has_old_library=*/false);
+        deploy(*straggler_, {}, /*holds_cluster_version=*/false);
     }
 
     /// No disk takes the joint configuration for a while. The straggler is still a member then, so
@@ -251,7 +254,7 @@ class StragglerRun {
         if (id.kind == Proposal{.command = RaiseNodeVersion{}}.get_id().kind)
             return id.sequence > old_version();
         return id.kind == Proposal{.command = RaiseClusterVersion{}}.get_id().kind &&
-               holds_library() && id.sequence > world_.setup.old_cluster_version;
+               holds_back_cluster_version() && id.sequence > minimum_cluster_version;
     }
 
     SimulatedCluster& cluster_;

@@ -16,7 +16,7 @@ class UpgradeAudit {
     void run(bool releases_holds) {
         for (Computer* computer : cluster_.active()) {
             cluster_.end_faults(*computer);
-            if (std::exchange(computer->runs_old_library, false)) computer->crash(false, {});
+            if (std::exchange(computer->holds_cluster_version, false)) computer->crash(false, {});
         }
         if (!settle()) return;
         count_situations();

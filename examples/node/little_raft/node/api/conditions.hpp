@@ -12,8 +12,6 @@ namespace little_raft::node::detail {
 struct Conditions {
     std::string key = {};
     std::optional<NodeLeadership> in_term = {};
-    /// Version 0.2.0 ignores it. So before version_of_programs, only a command whose need is met
-    /// gets into the log.
     std::uint64_t needs_version = 0;
     std::uint64_t sequence = 0;  ///< It is 0 except in a SequencedBatch.
 };

@@ -268,7 +268,7 @@ inline std::uint64_t identify_type(const DescribedType& type) {
     return Digest().add(Digest::digest_format).add(of_parts.empty() ? 0 : of_parts[0]).value() | 1;
 }
 
-/// Names are left out, because compilers spell them differently. Version 0.2.0 computes the same.
+/// Names are left out, because compilers spell them differently.
 template <class M>
 std::uint64_t identify_program(const MachineShape& shape, const Shape& answer) {
     std::vector<Shape> shapes{shape.command, shape.state};
@@ -292,11 +292,10 @@ void add_types(Service& service, const DescribedType& state) {
                        .state_details = state.details,
                        .has_timers = HasTimers<M>,
                        .answer = answer};
-    service.program = identify_program<M>(shape, answer.shape);
     service.answer_type = shape.answer_id = identify_type(answer);
     // Another version may compute node_digest() in another way.
     const std::uint64_t of_digest = HasOwnDigest<M> ? service.version_max : identify_type(state);
-    Digest state_id = Digest().add(service.program).add(of_digest);
+    Digest state_id = Digest().add(identify_program<M>(shape, answer.shape)).add(of_digest);
     if constexpr (requires(const M& m) { m.node_digest().node_digest_format; })
         state_id.add(decltype(std::declval<const M&>().node_digest())::node_digest_format);
     service.state_type = shape.state_id = state_id.value() | 1;

@@ -68,7 +68,8 @@ struct NodeOptions {
     /// Opens data that was written with other types, although they may be misread.
     bool accept_changed_types = false;
 
-    /// The cluster stays at this version, so that an earlier program can still replace this one.
+    /// The cluster stays at this version, so that you can roll back to the previous release. A
+    /// value below 5 is an error.
     std::uint64_t cluster_version_max = UINT64_MAX;
     /// With a value, a leader confirms reads by its lease, without asking the others. Safety:
     /// within an election timeout, no two replicas' clocks may drift apart by more than this.
@@ -230,7 +231,6 @@ inline NodeOptions checked(NodeOptions o) {
             "--log-bytes-max must be an integer from 1 to 2^40");
     require(o.priority <= detail::priority_max, "--priority must be an integer from 0 to 1000");
     require(o.hold_version.value_or(1) > 0, "--hold-version must be a positive integer");
-    require(o.cluster_version_max > 0, "--cluster-version-max must be a positive integer");
     require(!o.lease_drift || (*o.lease_drift >= Duration{} && *o.lease_drift < o.election_timeout),
             "--lease-drift must be below --election-timeout");
     require(o.heartbeat < o.election_timeout, "--heartbeat must be below --election-timeout");

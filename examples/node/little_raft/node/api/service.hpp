@@ -79,15 +79,13 @@ struct Service {
     std::function<Answer(const NodeApplyContext&)> on_timer = {};
     std::function<StateDigest()> digest_state = {};
     bool digests_off_loop = false;
-    /// Stands for the machine's types. See are_comparable().
-    std::uint64_t program = 0;
     /// Called on the loop, when leader work may begin and when it must end.
     std::function<void(const std::optional<NodeLeadership>&)> on_leadership = {};
     /// M::node_version_min and M::node_version.
     std::uint64_t version_min = detail::first_node_version,
                   version_max = detail::first_node_version;
     std::function<void(const NodeApplyContext&)> on_upgrade = {};
-    /// Digests of the types, by which replicas know what they can compare. An unknown type is 0.
+    /// Digests of the types, by which replicas know what they can compare.
     std::uint64_t answer_type = 0, state_type = 0;
     /// Returns whether an on-disk machine can read a command.
     std::function<bool(std::string_view command)> decodes = {};

@@ -2,7 +2,8 @@
 //
 // While a snapshot is requested, the Replica bounds its log by dropping entries in silence. So
 // ordinary commands are refused a little earlier. Once a majority refuses them, the request lasts
-// only until each save has begun. Then deletions and changes of the members pass.
+// only until each save has begun. Then deletions and changes of the members pass, and so does the
+// entry that raises the cluster version, for which the deletions may be waiting.
 //
 // This class only decides. The Driver asks it on the loop, and carries out the answers.
 #ifndef LITTLE_RAFT_NODE_FULL_LOG_HPP

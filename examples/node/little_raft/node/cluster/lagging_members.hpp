@@ -10,7 +10,7 @@
 
 namespace little_raft::node::detail {
 
-/// A part of the VitalsNote. Version 0.4.0 skips it, and does not send it.
+/// A part of the VitalsNote.
 struct LogNote {
     Index stored;                         ///< The sender has the committed entries up to here.
     std::vector<CatchUp> catch_ups = {};  ///< Only a leader fills this.

@@ -11,8 +11,7 @@
 //    only when at least that timeout is durable in the file `replica`.
 // 2. A response to a message from time t counts until t plus the length that the responding process
 //    has announced. The length is read when the response arrives, because an announcement vanishes
-//    with its connection. No announcement counts as zero. That covers version 0.5.0, and replicas
-//    without leases.
+//    with its connection. No announcement counts as zero. That covers replicas without leases.
 // 3. The lease ends when these promises no longer form a majority.
 // 4. After a start, a replica neither votes nor campaigns for the stored timeout. It stores a
 //    shorter timeout only afterwards, so a further restart shortens no promise either.
@@ -138,7 +137,7 @@ class LeaseGuard {
         if (heard - grace < promise.short_since || std::exchange(promise.has_warned, true)) return;
         log_.warn(
             "replica {} grants leases of {} ms instead of {} ms, so reads may need a round trip. "
-            "Its --election-timeout or --lease-drift differs, or its library is older than 0.6.0",
+            "Its --election-timeout or --lease-drift differs",
             from.value, length.count(), length_.count());
     }
 

@@ -2,8 +2,8 @@
 // replicas tell each other their wall time and their condition. That decides which commands are
 // refused for lack of room, and whether a leader may stamp entries. Succession ranks voters by it.
 //
-// This class runs on the loop, and safety does not depend on it. A replica of an earlier version
-// tells nothing. Its room counts as unlimited, and its clock counts in no comparison.
+// This class runs on the loop, and safety does not depend on it. Until a replica has reported, its
+// room counts as unlimited, and its clock counts in no comparison.
 #ifndef LITTLE_RAFT_NODE_VITALS_HPP
 #define LITTLE_RAFT_NODE_VITALS_HPP
 
@@ -28,7 +28,7 @@ struct ReplicaCondition {
 
 struct VitalsNote {
     std::chrono::microseconds wall_time = {};  ///< Since 1970.
-    std::uint64_t room = unlimited_room;       ///< For version 0.4.0, which knows no condition.
+    std::uint64_t unused = unlimited_room;     ///< It keeps the later fields in place on the wire.
     /// The sender's steady time, if it wants an answer. The answer repeats that time.
     std::optional<Duration> question = {}, answer = {};
     LogNote log = {};
@@ -151,7 +151,6 @@ class Vitals {
         const auto wall =
             std::chrono::floor<std::chrono::microseconds>(Host::wall_time().time_since_epoch());
         const VitalsNote note{.wall_time = wall,
-                              .room = own_.room,
                               .question = question,
                               .answer = answer,
                               .log = lagging_.note(),
@@ -161,8 +160,7 @@ class Vitals {
 
     void on_note(ReplicaId from, const VitalsNote& note) {
         if (read_clock()) check(/*has_news=*/false);
-        conditions_[from] = note.condition.value_or(ReplicaCondition{
-            .room = note.room, .beyond_snapshot = note.room, .can_store_vote = note.room > 0});
+        conditions_[from] = note.condition.value_or(ReplicaCondition{});
         lagging_.on_note(from, note.log, now_);
         if (note.answer) clocks_.on_answer(from, note.wall_time, Time(*note.answer), now_);
         if (note.question) {

@@ -46,7 +46,7 @@ inline bool is_well_formed(const Shape& shape) {
 }
 
 /// Which values a part holds. Zero or empty means unknown. This is a stored format. It is separate
-/// from ShapePart, because replicas of version 0.2.0 compare digests of shapes with this version.
+/// from ShapePart, because stored shapes of version 0.2.0 have no details.
 struct PartDetails {
     std::uint64_t bits = 0;                    ///< The width of a number.
     std::uint64_t enumerators = 0;             ///< See enumerators_of().

@@ -58,7 +58,7 @@ class Leadership {
     /// timer is due. Returns when to look again. ProposalQueue drops the tick while the previous
     /// tick is in the log and not yet applied.
     Time advance_timer(Time now) {
-        if (!keeper_.is_at_rest() || keeper_.state().cluster.version < version_of_services)
+        if (!keeper_.is_at_rest() || keeper_.state().cluster.version < minimum_cluster_version)
             return never;
         // Safety: a program without timers would stop at the entry.
         if (keeper_.state().runner().types.holds_timers) return never;

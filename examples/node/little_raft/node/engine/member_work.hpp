@@ -10,7 +10,7 @@ namespace little_raft::node::detail {
 
 /// Raft does not show that a member loads a snapshot or takes a digest, and such work can take many
 /// minutes. So the replica at which an operator waits asks the members. They cannot report by
-/// themselves, because a new replica knows no members yet. Version 0.5.0 ignores the question.
+/// themselves, because a new replica knows no members yet.
 ///
 /// Nothing is sent while no operator waits. This runs on the loop.
 class MemberWork {

@@ -24,7 +24,7 @@ struct AdminReply {
 };
 
 struct AnswerReport {
-    std::uint64_t program = 0;  ///< See Service::program.
+    std::uint64_t unused = 0;  ///< It keeps the later fields in place on the wire.
     Index after = {}, last = {};
     std::uint64_t digest = 0;
     std::uint64_t answer_type = 0;  ///< See Service::answer_type.
@@ -32,19 +32,13 @@ struct AnswerReport {
 
 /// The sender's state at an entry of verify().
 struct StateReport {
-    std::uint64_t program = 0;
+    std::uint64_t unused = 0;  ///< As in AnswerReport.
     Index index = {};
     std::optional<StateDigest> digest = {};
     std::string why_not = {};
     bool wants_reply = false;
     std::uint64_t state_type = 0;  ///< See Service::state_type.
 };
-
-/// Whether two replicas compute their digests from the same type. Version 0.2.0 names only its
-/// whole program.
-inline bool are_comparable(std::uint64_t type, std::uint64_t other_type, bool is_same_program) {
-    return type != 0 && other_type != 0 ? type == other_type : is_same_program;
-}
 
 /// The receiver was not connected to the sender when these entries were committed. So nobody waits
 /// for its digests at the entries of verify() among them.

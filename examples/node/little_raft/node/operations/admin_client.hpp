@@ -65,7 +65,7 @@ class AdminClient {
     /// A replica says something each second, even while its loop is blocked.
     static constexpr int silence_seconds_max = 10;
     /// The replica ends a command at its timeout, and knows the cause. The client gives up so much
-    /// later, in case the replica has a blocked loop or is of version 0.5.0.
+    /// later, in case the replica has a blocked loop.
     static constexpr std::chrono::seconds time_to_respond{1};
 
     struct Response {

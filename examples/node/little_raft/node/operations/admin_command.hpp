@@ -1,8 +1,8 @@
 // What `--admin` asks a running replica, and how that travels through its socket.
 //
 // The request is the format and the command's words, each followed by a zero byte, and one more
-// zero byte. A line with a timeout in milliseconds may follow in the same write, where version
-// 0.5.0 ignores it. The response is lines, whose first character says what the rest is for. A
+// zero byte. A line with a timeout in milliseconds may follow in the same write.
+// The response is lines, whose first character says what the rest is for. A
 // client skips the kinds of lines that it does not know.
 #ifndef LITTLE_RAFT_NODE_ADMIN_COMMAND_HPP
 #define LITTLE_RAFT_NODE_ADMIN_COMMAND_HPP

@@ -21,7 +21,7 @@ class BackupCheck {
 
     const std::string& path() const { return path_; }
 
-    /// Version 0.5.0 and kv_server name no checksum. But their rename gives the path a new inode.
+    /// kv_server names no checksum. But its rename gives the path a new inode.
     bool sees_new_file(const std::string& checksum) const {
         if (!checksum.empty()) return read_backup_checksum(path_) == checksum;
         const std::optional<ino_t> inode = find_inode();

@@ -30,9 +30,6 @@ const CheckpointFile* find_unchanged(const OpenSnapshot<Membership, Disk>* last,
 }
 
 inline bool is_subdirectory(const CheckpointFile& file) { return file.name.ends_with('/'); }
-inline bool has_subdirectories(const std::vector<CheckpointFile>& files) {
-    return std::any_of(files.begin(), files.end(), is_subdirectory);
-}
 
 /// Safety: a name from a snapshot must not lead out of the database's directory.
 inline bool stays_inside(const std::string& name) {
@@ -55,7 +52,7 @@ void sync_directories(const std::string& top, const std::vector<CheckpointFile>&
             typename Disk::File(path_in(top, file), O_RDONLY | O_DIRECTORY).sync();
 }
 
-/// Earlier versions allow a link to a file at the top of a checkpoint.
+/// A link to a file is allowed at the top of a checkpoint.
 inline void refuse_links(const std::string& directory, bool is_top) {
     for (const auto& entry : std::filesystem::directory_iterator(directory))
         if (entry.is_symlink() && (!is_top || entry.is_directory()))

@@ -37,7 +37,7 @@ class BasicDirectoryLock {
         : directory_(make(directory), O_RDONLY | O_DIRECTORY),
           file_(directory + "/lock", O_RDWR | O_CREAT) {
         // Safety: somebody may delete the file as stale, so the directory is locked too. The file
-        // remains for version 0.1.0b, and for other hosts on a network file system.
+        // remains for other hosts on a network file system.
         if (!directory_.lock() || !file_.lock())
             throw DiskError(directory + " is in use by another process");
     }

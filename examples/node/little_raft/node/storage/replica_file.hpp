@@ -15,7 +15,7 @@ namespace little_raft::node::detail {
 /// describes. The thread that opens the storage calls claim(). Afterwards the loop changes a copy
 /// in memory, and the disk thread or a snapshot job writes that copy.
 ///
-/// DiskStorage derives from this class, and so has its functions as in earlier versions.
+/// DiskStorage derives from this class.
 template <class Disk>
 class ReplicaFile {
  public:

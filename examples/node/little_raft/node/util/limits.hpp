@@ -19,7 +19,8 @@ inline constexpr std::size_t key_bytes_max = 255, advertised_bytes_max = 1024,
 /// Up to this size, copying a command costs less than allocating for it.
 inline constexpr std::size_t small_command_bytes_max = 2048;
 
-/// What version 0.1.0b understands; see cluster/version_gate.hpp.
+/// Each cluster begins at this version, and stored data that names no version has it. See
+/// cluster/version_gate.hpp.
 inline constexpr std::uint64_t first_cluster_version = 1;
 
 /// The simulation lowers these, so that a short run reaches them.
@@ -57,6 +58,9 @@ struct Tuning {
     std::uint64_t kept_snapshots = 1;
     /// A silent member claims the kept log for at least so long; see LogClaims.
     std::chrono::milliseconds claim_time_min = std::chrono::minutes(10);
+    /// The node supports one more cluster version, which has no rules of its own. The simulation
+    /// needs a version above the minimum, in order to test that the leader waits for all members.
+    bool has_next_cluster_version = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -2,7 +2,7 @@
 // other voters. The time in which nothing is applied, as during a long save, does not count.
 //
 // A replica with a lag tells the others. Submitters follow the fastest majority, so a slow or hung
-// minority stops nobody. A voter that reports nothing, such as an earlier program, has no lag.
+// minority stops nobody. A voter that reports nothing has no lag.
 #ifndef LITTLE_RAFT_NODE_APPLY_LAGS_HPP
 #define LITTLE_RAFT_NODE_APPLY_LAGS_HPP
 

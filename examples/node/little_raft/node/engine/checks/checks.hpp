@@ -18,7 +18,6 @@ class Checks {
     Checks(const EngineContext<Env>& context, const std::string& directory,
            std::function<void(Proposal)> propose)
         : view_(context.view),
-          counters_(context.counters),
           state_(context.keeper.state()),
           divergences_(context.status.id, context.log),
           file_(directory, divergences_, context.log),
@@ -37,17 +36,14 @@ class Checks {
     bool is_idle() const { return file_.is_idle(); }
 
     void on_member_message(ReplicaId from, const PeerMessage& message) {
-        if (const auto* report = std::get_if<AnswerReport>(&message)) {
-            answers_.on(from, *report);
-            gaps_.on(from, *report);
-        }
+        if (const auto* report = std::get_if<AnswerReport>(&message)) answers_.on(from, *report);
         if (const auto* report = std::get_if<StateReport>(&message))
             verifications_.on(from, *report);
     }
 
     void advance(Time now) {
         answers_.advance(now, view_);
-        gaps_.advance(view_, counters_.connects);
+        gaps_.advance(view_);
         verifications_.advance(now, view_);
         divergences_.forget_if([this](ReplicaId id) { return !view_.members().contains(id); });
         file_.advance(now);
@@ -57,7 +53,6 @@ class Checks {
     static constexpr ScaledWait repeat_verify_after{.election_timeouts = 2};
 
     const ClusterView<Address>& view_;
-    const TransportCounters& counters_;
     ReplicatedState& state_;
     Divergences divergences_;
     DivergenceFile<typename Env::Disk> file_;

@@ -5,7 +5,6 @@
 
 #include "../../domain/comparison_gap.hpp"
 #include "../../util/logger.hpp"
-#include "../peer_messages.hpp"
 #include "../state/shared_answers.hpp"
 
 namespace little_raft::node::detail {
@@ -18,15 +17,8 @@ class ComparisonGaps {
 
     const std::vector<NodeComparisonGap>& all() const { return gaps_; }
 
-    /// Version 0.3.0 and earlier tell the type of their answers only in these reports.
-    void on(ReplicaId from, const AnswerReport& report) {
-        if (report.program != 0) reports_[from] = report;
-    }
-
-    /// Rebuilds the list, and logs each new gap. `connects` counts the connections since the start.
-    void advance(const auto& view, std::uint64_t connects) {
-        // After a connect, the sender of a report may be another program.
-        if (std::exchange(connects_, connects) != connects) reports_.clear();
+    /// Rebuilds the list, and logs each new gap.
+    void advance(const auto& view) {
         std::vector<Gap> gaps;
         for (const bool of_state : {false, true})
             for (const auto& [id, address] : view.members())
@@ -69,30 +61,17 @@ class ComparisonGaps {
         gaps.push_back({cause, {.of_state = of_state, .others = {id}, .reason = cause->text}});
     }
 
-    const AnswerReport* report_of(ReplicaId id) const {
-        const auto found = reports_.find(id);
-        return found == reports_.end() ? nullptr : &found->second;
-    }
-
     /// This function and why_not_states() return null if the comparison is complete.
     const Cause* why_not_answers(ReplicaId id) const {
-        if (const MachineShape* shape = shapes_.shape_of(id)) {
-            if (shape->answer_id != service_.answer_type && shapes_.type_with(id) == 0)
-                return &other_answers;
-        } else if (const AnswerReport* report = report_of(id)) {
-            const bool is_same_program = report->program == service_.program;
-            if (!are_comparable(service_.answer_type, report->answer_type, is_same_program))
-                return &other_answers;
-        }
+        const MachineShape* shape = shapes_.shape_of(id);
+        if (shape && shape->answer_id != service_.answer_type && shapes_.type_with(id) == 0)
+            return &other_answers;
         return answers_are_partial_ ? &own_encoding : nullptr;
     }
     const Cause* why_not_states(ReplicaId id) const {
         if (!service_.digest_state) return &no_digest;
         const MachineShape* shape = shapes_.shape_of(id);
-        const AnswerReport* report = report_of(id);
-        if (shape ? shape->state_id != service_.state_type
-                  : report && report->program != service_.program)
-            return &other_states;
+        if (shape && shape->state_id != service_.state_type) return &other_states;
         return state_is_partial_ ? &own_encoding : nullptr;
     }
 
@@ -102,8 +81,6 @@ class ComparisonGaps {
     Logger log_;
     const bool answers_are_partial_ = has_own_encoding(shapes_.own().answer.shape);
     const bool state_is_partial_ = service_.digests_fields && has_own_encoding(shapes_.own().state);
-    std::map<ReplicaId, AnswerReport> reports_;  // Holds each member's latest report.
-    std::uint64_t connects_ = 0;
     std::vector<NodeComparisonGap> gaps_;
 };
 

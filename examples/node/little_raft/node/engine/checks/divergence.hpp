@@ -78,7 +78,6 @@ class AnswerComparison {
                      Send send)
         : history_(history),
           shared_(shared),
-          program_(service.program),
           answer_type_(service.answer_type),
           status_(status),
           divergences_(divergences),
@@ -123,8 +122,7 @@ class AnswerComparison {
 
     /// Returns null if the report cannot be compared.
     const AnswerHistory* history_for(const AnswerReport& report) const {
-        if (are_comparable(answer_type_, report.answer_type, report.program == program_))
-            return &history_;
+        if (report.answer_type == answer_type_) return &history_;
         return shared_.history_of(report.answer_type);
     }
 
@@ -137,9 +135,7 @@ class AnswerComparison {
             std::max(history.begin(), std::exchange(peers_[id].reported_up_to, history.end()));
         const auto digest = history.digest_of(after, history.end());
         if (!digest) return;
-        // Version 0.2.0 goes by the program, and must not take a digest of shared parts.
-        send_(id, {.program = shared_type != 0 ? 0 : program_,
-                   .after = after,
+        send_(id, {.after = after,
                    .last = history.end(),
                    .digest = *digest,
                    .answer_type = shared_type != 0 ? shared_type : answer_type_});
@@ -151,14 +147,13 @@ class AnswerComparison {
         const auto own = history ? history->digest_of(report.after, report.last) : std::nullopt;
         if (!own || *own == report.digest) return;
         if (!divergences_.add(other, report.after, report.last, /*of_state=*/false)) return;
-        if (history == &history_) report.program = program_;
         report.digest = *own;
         send_(other, report);
     }
 
     const AnswerHistory& history_;
     const SharedAnswers& shared_;
-    std::uint64_t program_, answer_type_;
+    std::uint64_t answer_type_;
     const Status& status_;
     Divergences& divergences_;
     Send send_;

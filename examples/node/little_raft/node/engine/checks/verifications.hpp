@@ -54,8 +54,7 @@ class Verifications {
         if (keeper_.digests().is_running(theirs.index)) return;
         const StateReport own = own_report(theirs.index);
         if (theirs.wants_reply) senders_.send(from, own);
-        const bool is_alike =
-            are_comparable(own.state_type, theirs.state_type, theirs.program == own.program);
+        const bool is_alike = own.state_type == theirs.state_type;
         const std::string obstacle =
             !is_alike        ? "it runs a binary with different types or a different version"
             : !theirs.digest ? theirs.why_not
@@ -124,8 +123,7 @@ class Verifications {
 
     StateReport own_report(Index index) const {
         auto [digest, why_not] = keeper_.digests().result_at(index);
-        return {.program = service_.program,
-                .index = index,
+        return {.index = index,
                 .digest = digest,
                 .why_not = std::move(why_not),
                 .state_type = service_.state_type};
@@ -136,7 +134,7 @@ class Verifications {
     void maybe_propose(Time now) {
         const bool is_level = keeper_.is_at_rest() && status_.last_applied == status_.commit_index;
         const bool is_first = pending_->propose_at == Time{};
-        if (!status_.leader || keeper_.state().cluster.version < version_of_services ||
+        if (!status_.leader || keeper_.state().cluster.version < minimum_cluster_version ||
             now < pending_->propose_at || (!is_first && !is_level))
             return;
         pending_->propose_at = now + timeout_;

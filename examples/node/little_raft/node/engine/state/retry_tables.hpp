@@ -30,7 +30,7 @@ struct RetryTables {
         return next ? std::optional(first_client + *next) : std::nullopt;
     }
 
-    /// Empty tables at the end take no bytes, so that earlier programs can read the snapshot.
+    /// Empty tables at the end take no bytes. This is a stored format.
     auto begin_save() const {
         std::vector<decltype(keys.begin_save())> saves;
         if (!keys.empty() || !clients.empty()) saves.push_back(keys.begin_save());

@@ -24,7 +24,7 @@ class Registrar {
     /// Reports this program. A leader proposes the missing records, and then returns true.
     bool advance(Time now) {
         if (!leads()) unrecorded_.clear();
-        if (cluster_.version < version_of_programs || !status_.leader) return false;
+        if (cluster_.version < minimum_cluster_version || !status_.leader) return false;
         if (context_.view.members().contains(status_.id) && !is_recorded(status_.id, own_))
             tell_leader(now);
         std::erase_if(unrecorded_, [this](const auto& record) {

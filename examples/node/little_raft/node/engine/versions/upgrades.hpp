@@ -105,7 +105,7 @@ class Upgrades {
         const std::uint64_t next = cluster_.node_version + 1;
         const Holds holds =
             std::exchange(released_, 0) >= next ? Holds::are_released : Holds::count;
-        if (!leads() || cluster_.version < version_of_programs || cluster_.identity.empty() ||
+        if (!leads() || cluster_.version < minimum_cluster_version || cluster_.identity.empty() ||
             survey.agreed(holds) < next)
             return false;
         proposals_.add({}, {.sequence = next, .command = RaiseNodeVersion{next}});

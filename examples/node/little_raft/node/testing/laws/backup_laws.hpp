@@ -1,6 +1,5 @@
-// The laws about what a backup claims to need. An earlier release decides by those claims whether
-// it restores the backup. A claim that is too low loses data, and a claim that is too high closes
-// the way back.
+// The laws about what a backup claims to need. A binary decides by those claims whether it restores
+// the backup. A claim that is too low loses data, and a claim that is too high prevents a rollback.
 #ifndef LITTLE_RAFT_NODE_BACKUP_LAWS_HPP
 #define LITTLE_RAFT_NODE_BACKUP_LAWS_HPP
 
@@ -15,14 +14,10 @@ namespace little_raft::node::detail::simulation {
 class BackupClaims {
  public:
     /// Called when the backup is requested. The arguments must outlive this object.
-    BackupClaims(World& world, const Computer& at)
-        : world_(world),
-          at_(at),
-          least_commands_(world.ledger.seen()),
-          least_node_version_(at.status().node_version) {}
+    BackupClaims(World& world, const Computer& at) : world_(world), at_(at), least_(at.status()) {}
 
-    /// Called when the file is written. Returns the cluster version that it claims to need.
-    std::uint64_t check(const std::string& file) const {
+    /// Called when the file is written.
+    void check(const std::string& file) const {
         Volume copy;  // Reading a copy avoids the faults of the replica's disk.
         for (const char* ending : {"", ".types"}) copy.copy_file(at_.volume, file + ending);
         Process process(world_.scheduler, copy, world_.wires, 0, 0);
@@ -31,30 +26,19 @@ class BackupClaims {
                                "a backup records the types that it was written with",
                                [&] { return "violated by " + file; });
         const ClusterState claims = read(file);
-        const std::uint64_t most_node_version =
-            at_.run()->loop->replicated_state().cluster.node_version;
-        const bool is_right =
-            least_node_version_ <= claims.node_version &&
-            claims.node_version <= most_node_version &&
-            needed_for(least_commands_, claims.node_version) <= claims.version &&
-            claims.version <= needed_for(world_.ledger.applied(), claims.node_version);
-        world_.verdict.require(
-            is_right, "a backup records the lowest versions that it requires", [&] {
-                return fmt::format("{} records cluster version {} and application version {}", file,
-                                   claims.version, claims.node_version);
-            });
-        return claims.version;
+        const ClusterState& most = at_.run()->loop->replicated_state().cluster;
+        const bool is_right = least_.node_version <= claims.node_version &&
+                              claims.node_version <= most.node_version &&
+                              least_.cluster_version <= claims.version &&
+                              claims.version <= most.version;
+        world_.verdict.require(is_right, "a backup records the versions that it requires", [&] {
+            return fmt::format("{} records cluster version {} and application version {}", file,
+                               claims.version, claims.node_version);
+        });
     }
 
  private:
     bool has_database() const { return world_.setup.storage == StateStorage::database; }
-
-    std::uint64_t needed_for(std::size_t commands, std::uint64_t node_version) const {
-        if (has_database() && world_.setup.has_subdirectory()) return version_of_subdirectories;
-        return std::max(
-            world_.ledger.cluster_version_for(commands),
-            node_version > first_node_version ? version_of_programs : first_cluster_version);
-    }
 
     bool names_own_types(const std::string& file) const {
         const std::string shape = at_.run()->machine.service().shape;
@@ -81,8 +65,7 @@ class BackupClaims {
 
     World& world_;
     const Computer& at_;
-    std::size_t least_commands_;
-    std::uint64_t least_node_version_;
+    NodeStatus least_;
 };
 
 }  // namespace little_raft::node::detail::simulation

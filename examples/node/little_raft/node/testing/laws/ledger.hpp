@@ -99,17 +99,6 @@ class Ledger {
         const auto* client = clients_.find(command.conditions.key);
         return client && client->known_since < command.applied_before;
     }
-    /// The cluster version that the keys and sequence numbers of the first commands need.
-    std::uint64_t cluster_version_for(std::size_t count) const {
-        std::uint64_t version = first_cluster_version;
-        for (std::size_t position = 0; position < count; ++position) {
-            if (history_[position].number >= timer_mark) continue;
-            const Conditions& conditions = conditions_of(history_[position].number);
-            if (conditions.sequence > 0) return version_of_sequences;
-            if (!conditions.key.empty()) version = version_of_services;
-        }
-        return version;
-    }
     /// Clients have seen this many commands, so a read that begins now must see them too.
     std::size_t seen() const { return seen_; }
 

@@ -39,10 +39,9 @@ class MemberVersionLaws {
 
     void check_member(const Member& member, const NodeStatus& status) {
         const Computer& computer = computers_[as_size(member.id.value - 1)];
-        if (status.cluster_version >
-            std::max(earlier_.cluster_version, world_.setup.old_cluster_version))
+        if (status.cluster_version > std::max(earlier_.cluster_version, minimum_cluster_version))
             world_.verdict.require(
-                computer.has_run_new_library,
+                computer.has_run_without_hold,
                 "the cluster version is raised only when all members support it", [&] {
                     return fmt::format("it was raised although replica {} does not",
                                        member.id.value);

@@ -11,16 +11,7 @@ namespace little_raft::node::detail::simulation {
 class RefusalLaws {
  public:
     /// `other` stands for errors that any command may get, such as a timeout. Clients judges them.
-    enum class Refusal {
-        other,
-        term,
-        keys,
-        version,
-        types,
-        cluster_version,
-        old_sequence,
-        forgotten
-    };
+    enum class Refusal { other, term, keys, version, types, old_sequence, forgotten };
 
     /// A command, and what was true when it was submitted.
     struct Submission {
@@ -34,7 +25,7 @@ class RefusalLaws {
 
     explicit RefusalLaws(World& world) : world_(world) {}
 
-    /// Three refusals share Reason::needs_version, and only the text tells a user which it is.
+    /// Two refusals share Reason::needs_version, and only the text tells a user which it is.
     static Refusal reason_of(const NodeError& error) {
         const std::string_view text = error.what();
         if (error.reason() == Reason::term_is_over) return Refusal::term;
@@ -42,9 +33,8 @@ class RefusalLaws {
         if (error.reason() == Reason::old_sequence) return Refusal::old_sequence;
         if (error.reason() == Reason::forgotten_client) return Refusal::forgotten;
         if (error.reason() != Reason::needs_version) return Refusal::other;
-        if (text.find("the command needs version") != text.npos) return Refusal::version;
-        return text.find("the command contains") != text.npos ? Refusal::types
-                                                              : Refusal::cluster_version;
+        return text.find("the command needs version") != text.npos ? Refusal::version
+                                                                   : Refusal::types;
     }
 
     Submission on_submit(const Computer& at, const ObservedCommand& command) const {
@@ -118,7 +108,6 @@ class RefusalLaws {
                                                  "a refusal for too many keys",
                                                  "a refusal for a version",
                                                  "a refusal for new types",
-                                                 "a refusal for the cluster version",
                                                  "an old sequence number",
                                                  "a forgotten client"};
 
@@ -134,9 +123,7 @@ class RefusalLaws {
         if (reason == Refusal::forgotten)
             return sequence > 1 && !ledger_.has_known_client_of(submission.number);
         if (reason == Refusal::version) return !submission.has_version;
-        if (reason == Refusal::types) return submission.has_novelty;
-        return world_.setup.uses_time || !key.empty() || in_term ||
-               needs_version > first_node_version;
+        return submission.has_novelty;
     }
 
     /// Whether the command is a retry that should have got its first answer instead of this
@@ -145,8 +132,7 @@ class RefusalLaws {
     bool must_get_first_answer(const Submission& submission, Refusal reason) const {
         if (reason == Refusal::term || reason == Refusal::keys || reason >= Refusal::old_sequence)
             return ledger_.is_retry(submission.number, ledger_.applied());
-        return reason != Refusal::cluster_version &&
-               world_.setup.storage != StateStorage::database &&
+        return world_.setup.storage != StateStorage::database &&
                ledger_.is_retry(submission.number, submission.applied_here);
     }
 

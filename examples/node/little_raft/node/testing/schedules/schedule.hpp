@@ -46,7 +46,7 @@ struct Step {
         pause,
         clock_jump,
         wall_clock_step,
-        switch_library,
+        switch_version_hold,
         // The network.
         isolate,
         partition,
@@ -153,7 +153,7 @@ inline constexpr StepKind step_kinds[] = {
     {"pause", 3},
     {"clock jump", 2},
     {"step the wall clock", 4},
-    {"switch the library version", 3},
+    {"switch --cluster-version-max", 3},
     {"isolate", 5},
     {"partition", 4},
     {"deafen", 3},
@@ -209,7 +209,9 @@ struct Setup {
     std::size_t initial_members;
     bool uses_init;  ///< Otherwise each start repeats --members or --join.
     bool uses_leases;
-    bool begins_with_old_library;  ///< That library knows only old_cluster_version.
+    /// The replicas support a cluster version above the minimum, but the founders start with
+    /// --cluster-version-max, which holds the cluster at the minimum.
+    bool holds_cluster_version;
     std::uint64_t snapshot_every;
     std::size_t waiting_bytes_max;
     Tuning tuning;
@@ -231,15 +233,14 @@ struct Setup {
         return computer.value <= priorities.size() ? priorities[as_size(computer.value - 1)] : 0;
     }
     Duration link_latency = {}, disk_latency = {};  ///< Up to 1 ms is added at random.
-    std::uint64_t old_cluster_version = first_cluster_version;
     /// The replicas run these releases instead of the subject. See UpgradeRun.
     std::optional<Rollout> rollout = {};
     /// The coarse clocks lag. With leases, the steady clocks also drift as far as is allowed.
     bool has_imperfect_clocks = false;
-    bool has_thread = false;     ///< The machines have M::node_has_thread.
-    bool thread_stalls = false;  ///< Now and then, a command waits in that thread.
-    bool may_have_subdirectory = false;
-    bool declares_tables = false;  ///< A database has M::node_file_never_changes.
+    bool has_thread = false;        ///< The machines have M::node_has_thread.
+    bool thread_stalls = false;     ///< Now and then, a command waits in that thread.
+    bool has_subdirectory = false;  ///< A database keeps its files in a subdirectory.
+    bool declares_tables = false;   ///< A database has M::node_file_never_changes.
     /// At speed 2, a command takes half of its cost. Computers beyond this list have speed 1.
     std::vector<double> speeds = {};
     std::optional<std::uint64_t> disk_bytes = {};  ///< Disks have this size until the faults end.
@@ -254,9 +255,15 @@ struct Setup {
         return computer <= speeds.size() ? speeds[computer - 1] : 1;
     }
 
-    /// Whether a database keeps its files in a subdirectory. An earlier library would then prevent
-    /// all snapshots.
-    bool has_subdirectory() const { return may_have_subdirectory && !begins_with_old_library; }
+    /// The tuning with which the replicas run.
+    Tuning full_tuning() const {
+        Tuning full = tuning;
+        full.has_next_cluster_version = holds_cluster_version;
+        return full;
+    }
+    std::uint64_t latest_cluster_version() const {
+        return latest_cluster_version_with(full_tuning());
+    }
 
     /// See Process::clock_gain. No clock is slow, so no call misses its deadline because of that.
     double clock_gain_max() const {
@@ -285,7 +292,7 @@ inline Setup draw_setup(Random& random) {
         .initial_members = draw_one_of<std::size_t>(random, {1, 2, 3, 3, 3, 3, 4, 5}),
         .uses_init = random.one_in(2),
         .uses_leases = random.one_in(4),
-        .begins_with_old_library = random.one_in(4),
+        .holds_cluster_version = random.one_in(4),
         .snapshot_every = draw_one_of<std::uint64_t>(random, {3, 10, 40, 10'000}),
         .waiting_bytes_max = draw_one_of<std::size_t>(random, {2'000, 1 << 20, 1 << 20}),
         .tuning = {.segment_bytes = draw_one_of<std::uint64_t>(random, {300, 3'000, 1 << 20}),
@@ -324,12 +331,12 @@ inline Schedule draw_schedule(std::uint64_t seed) {
     if (random.one_in(2)) schedule.setup.lease_drift = 200ms;
     schedule.setup.has_thread = seed % 13 >= 10;
     schedule.setup.thread_stalls = true;
-    schedule.setup.may_have_subdirectory = seed % 4 == 1;
+    schedule.setup.has_subdirectory = seed % 4 == 1;
     schedule.setup.declares_tables = seed % 8 < 4;
     if (seed % 7 == 6) schedule.setup.priorities = draw_priorities(seed);
     if (seed % 11 == 10) {
         schedule.setup.uses_auto_join = schedule.setup.uses_init = true;
-        schedule.setup.begins_with_old_library = false;
+        schedule.setup.holds_cluster_version = false;
     }
     std::vector<Step::Kind> kinds;
     const std::uint64_t used_of_eight = 1 + random.below(5);
@@ -373,7 +380,6 @@ inline std::string describe_options(const Setup& setup) {
     add("disk size in bytes", setup.disk_bytes.value_or(0), 0U);
     add("copy-on-write", setup.copies_on_write, false);
     add("apply takes a context", setup.apply_takes_context, true);
-    add("earlier cluster version", setup.old_cluster_version, usual.old_cluster_version);
     if (!setup.rollout) return text;
     for (const Release& release : setup.rollout->releases) text += ", " + release.text();
     add("needs_version", setup.rollout->names_versions, false);
@@ -392,9 +398,8 @@ inline std::string to_text(const Setup& setup) {
         setup.uses_auto_join ? ", --auto-join" : "", setup.uses_leases ? ", leases" : "",
         setup.has_thread ? ", a dedicated state machine thread" : "",
         setup.priorities.empty() ? "" : ", priorities",
-        setup.begins_with_old_library ? ", starting with an earlier library version" : "",
-        setup.snapshot_every, storage_names[static_cast<int>(setup.storage)],
-        describe_options(setup));
+        setup.holds_cluster_version ? ", --cluster-version-max" : "", setup.snapshot_every,
+        storage_names[static_cast<int>(setup.storage)], describe_options(setup));
 }
 
 inline std::string to_text(const Step& step, ReplicaId at) {

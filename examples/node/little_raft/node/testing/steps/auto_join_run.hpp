@@ -19,7 +19,7 @@ class AutoJoinRun {
 
     void take(const Step& step) {
         const bool names_ids = (step.kind >= Step::transfer && step.kind <= Step::remove) ||
-                               step.kind == Step::switch_library || step.kind >= Step::wipe;
+                               step.kind == Step::switch_version_hold || step.kind >= Step::wipe;
         if (step.kind == Step::add && cluster_.computers.size() < Computer::seed_count)
             add_computer();
         else if (names_ids || step.seed % 32 == 0)

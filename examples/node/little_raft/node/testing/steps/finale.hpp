@@ -20,7 +20,7 @@ class Finale {
     bool run() {
         for (Computer* computer : cluster_.active()) {
             cluster_.end_faults(*computer);
-            if (std::exchange(computer->runs_old_library, false)) computer->crash(false, {});
+            if (std::exchange(computer->holds_cluster_version, false)) computer->crash(false, {});
             if (std::exchange(computer->deployment, {}) != Deployment{}) computer->crash(false, {});
         }
         recover_beside_sick_replica();
@@ -95,7 +95,7 @@ class Finale {
             const Membership membership = computer->status().membership;
             knows_members |= is_healthy(*computer) && !membership.members.empty();
             if (!is_healthy_majority(membership.members) ||
-                !is_healthy_majority(membership.outgoing) || waits_for_version(*computer))
+                !is_healthy_majority(membership.outgoing))
                 return false;
         }
         // A new cluster begins only when all its members are there.
@@ -108,17 +108,6 @@ class Finale {
         };
         return knows_members && (std::any_of(all.begin(), all.end(), has_begun) ||
                                  std::all_of(all.begin(), all.end(), is_there));
-    }
-    /// Commands need the time, and so a cluster version that comes only when all members are up.
-    bool waits_for_version(const Computer& computer) const {
-        const NodeStatus status = computer.status();
-        if (!world_.setup.uses_time || status.cluster_version >= version_of_services ||
-            !is_healthy(computer))
-            return false;
-        for (const auto* half : {&status.membership.members, &status.membership.outgoing})
-            for (const Member& member : *half)
-                if (!is_healthy(cluster_.computers[member.id.value - 1])) return true;
-        return false;
     }
     bool is_healthy_majority(const std::vector<Member>& members) const {
         std::ptrdiff_t surplus = 0;
@@ -198,7 +187,7 @@ class Finale {
             return "is missing commands";
         if (!status.membership.outgoing.empty()) return "is in the middle of a membership change";
         if (healthy_members == status.membership.members.size() &&
-            status.cluster_version != latest_cluster_version)
+            status.cluster_version != world_.setup.latest_cluster_version())
             return "has an earlier cluster version";
         if (healthy_members == status.membership.members.size() && world_.upgrade_laws &&
             status.node_version != world_.upgrade_laws->release_of({}).version)
@@ -261,8 +250,8 @@ class Finale {
             require_no_kept_files(all);
             Checkup(cluster_, all).run();
         }
-        if (std::all_of(all.begin(), all.end(), [](const Computer* member) {
-                return member->status().cluster_version == latest_cluster_version;
+        if (std::all_of(all.begin(), all.end(), [this](const Computer* member) {
+                return member->status().cluster_version == world_.setup.latest_cluster_version();
             }))
             LastCalls(cluster_, all).run();
     }

@@ -38,7 +38,7 @@ class Recoveries {
         if (!survivor) return;
         world_.record_feature("--alone");
         if (has_witness) ++world_.reached["a recovery from a contradicted replica"];
-        survivor->runs_old_library = false;
+        survivor->holds_cluster_version = false;
         if (world_.upgrade_laws && step.count % 2 == 0)
             survivor->deployment = {Rollout::old_release};
         NodeOptions options = survivor->options(false);
@@ -59,7 +59,6 @@ class Recoveries {
         options.restore = backup->file;
         options.index_gap = world_.setup.index_gap;
         options.address = Computer::address_of(computer.id);
-        options.cluster_version_max = backup->cluster_version;
         world_.record_feature("a restore");
         begin_with(computer, backup->commands);
         fill_and_start(computer, options, step);

@@ -27,7 +27,7 @@ class Steps {
         world_.add_to_story(to_text(step, at.id));
         // Each `<=` names the last kind of a group in Step::Kind.
         if (step.kind <= Step::remove) return call(step, at);
-        if (step.kind <= Step::switch_library) return disturb_process(step, at);
+        if (step.kind <= Step::switch_version_hold) return disturb_process(step, at);
         if (step.kind <= Step::slow_network) return disturb_network(step, at);
         if (step.kind == Step::outlast_lease) return leader_steps_.outlast_lease(step, at);
         if (step.kind == Step::lead_again) return leader_steps_.lead_again(step, at);
@@ -279,9 +279,9 @@ class Steps {
             world_.record_feature("a jump of the steady clock");
             ++at.clock_jumps;
             run->process->clock_offset += step.count == 1 ? 1h : step.duration;
-        } else if (step.kind == Step::switch_library) {
+        } else if (step.kind == Step::switch_version_hold) {
             at.crash(false, step.duration / 8);
-            at.runs_old_library = !at.runs_old_library;
+            at.holds_cluster_version = !at.holds_cluster_version;
         } else if (run) {
             at.stop(step.duration);
         }

@@ -23,7 +23,6 @@ class Clients {
         Computer* computer;
         std::string file;
         std::size_t commands;  ///< The backup has at least this many commands.
-        std::uint64_t cluster_version = latest_cluster_version;  ///< It suffices for a restore.
     };
 
     Clients(World& world, Computers& computers) : world_(world), computers_(computers) {}
@@ -167,7 +166,7 @@ class Clients {
                  if (error) return;
                  last_backup = backup;
                  if (world_.setup.combines_features && !backup.computer->has_lost_data)
-                     last_backup->cluster_version = claims.check(backup.file);
+                     claims.check(backup.file);
                  // A database has no state while a job replaces it.
                  world_.verdict.require(world_.setup.storage == StateStorage::database ||
                                             run->machine.count() >= backup.commands,

@@ -84,7 +84,7 @@ class Computer {
     bool asks_to_join = false;  ///< It uses --auto-join, under the id that --init has stored.
     bool accepts_changed_types = false;
     std::string warnings;  ///< The lines that its replicas have logged as warnings or errors.
-    bool runs_old_library = false, has_run_new_library = false;
+    bool holds_cluster_version = false, has_run_without_hold = false;
     Deployment deployment;  ///< The next process runs this deployment, if there is a rollout.
     bool has_run_new_release = false;
     bool was_refused = false;  ///< A process of this deployment has stopped because of its release.
@@ -158,7 +158,7 @@ class Computer {
         options.waiting_bytes_max = world_.setup.waiting_bytes_max;
         if (world_.setup.uses_leases && timing.allows_leases)
             options.lease_drift = timing.factor * world_.setup.lease_drift;
-        if (runs_old_library) options.cluster_version_max = world_.setup.old_cluster_version;
+        if (holds_cluster_version) options.cluster_version_max = minimum_cluster_version;
         options.accept_changed_types = accepts_changed_types;
         options.hold_version = deployment.hold;
         options.priority = world_.setup.priority_of(id);
@@ -197,7 +197,7 @@ class Computer {
         if (run_ || is_retired_) return {};
         errors_at_start_ = volume.errors_injected;
         shortages_at_start_ = volume.shortages;
-        has_run_new_library |= !runs_old_library;
+        has_run_without_hold |= !holds_cluster_version;
         if (world_.upgrade_laws) world_.upgrade_laws->on_start(id, deployment);
         has_run_new_release |= deployment.release != Rollout::old_release;
         if (deployment != last_deployment_) was_refused = false;
@@ -330,7 +330,7 @@ class Computer {
     std::unique_ptr<WatchedMachine> make_machine(bool is_watched) {
         if (!world_.upgrade_laws)
             return std::make_unique<ObservedMachine>(world_, is_watched, next_save_takes,
-                                                     runs_old_library ? 1 : 2);
+                                                     holds_cluster_version ? 1 : 2);
         return std::make_unique<ReleaseMachine>(world_, is_watched, next_save_takes,
                                                 world_.upgrade_laws->release_of(deployment));
     }
@@ -339,7 +339,7 @@ class Computer {
         auto process =
             std::make_shared<Process>(world_.scheduler, volume, world_.wires, id.value,
                                       world_.random.next(), [this] { count_skipped_writes(); });
-        process->tuning = world_.setup.tuning;
+        process->tuning = world_.setup.full_tuning();
         process->wall_offset = wall_offset_;
         process->clock_gain = clock_gain_;
         process->has_coarse_ticks = world_.setup.has_imperfect_clocks;
@@ -352,7 +352,7 @@ class Computer {
         if (fault.empty()) return;
         down_until_ = std::max(down_until_, world_.scheduler.now() + 1s);
         const bool is_too_old =
-            runs_old_library && fault.find("needs cluster version") != fault.npos;
+            holds_cluster_version && fault.find("needs cluster version") != fault.npos;
         const bool disk_has_failed = volume.errors_injected > errors_at_start_;
         if (disk_has_failed) world_.record_feature("a disk error");
         const bool could_not_open = !run_->loop && volume.shortages > shortages_at_start_;

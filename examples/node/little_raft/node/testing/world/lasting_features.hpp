@@ -20,7 +20,7 @@ inline void record_member_features(World& world, const Computers& computers, con
         const Deployment& deployment = computer.run()->deployment;
         if (member.learner) world.record_feature("a learner");
         if (computer.asks_to_join) world.record_feature("--auto-join");
-        if (computer.runs_old_library) world.record_feature("an earlier library");
+        if (computer.holds_cluster_version) world.record_feature("a held cluster version");
         if (world.setup.priority_of(computer.id) != world.setup.priority_of(leader.id))
             world.record_feature("priorities");
         if (deployment.hold == status.node_version) world.record_feature("a held version");

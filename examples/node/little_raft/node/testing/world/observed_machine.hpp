@@ -21,7 +21,7 @@ class ObservedMachine final : public WatchedMachine {
     Service service() override {
         Service service;
         service.shape = state_.user_machine().service.shape;
-        service.program = program_;
+        service.answer_type = service.state_type = program_;
         service.digest_state = [this] {
             const Loan loan(*this);
             return StateDigest{state_.digest() + program_ + state_diverges};
@@ -177,7 +177,7 @@ class ObservedMachine final : public WatchedMachine {
 
     std::uint64_t program_;
     ObservedState state_{world_.subject};
-    SimulatedDatabase database_{world_.setup.has_subdirectory()};
+    SimulatedDatabase database_{world_.setup.has_subdirectory};
     std::string position_;
 };
 

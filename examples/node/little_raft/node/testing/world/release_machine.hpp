@@ -216,7 +216,7 @@ class ReleaseMachine final : public WatchedMachine {
     const Release& release_;
     UpgradeLaws& laws_ = *world_.upgrade_laws;
     const Release::Instance instance_ =
-        release_.make_machine(storage_ == StateStorage::database, world_.setup.has_subdirectory());
+        release_.make_machine(storage_ == StateStorage::database, world_.setup.has_subdirectory);
     const Service& own_ = instance_.service;
     bool is_open_ = false;
 };

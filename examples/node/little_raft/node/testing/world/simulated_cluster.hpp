@@ -24,7 +24,7 @@ class SimulatedCluster {
             members.push_back({{id}, Computer::address_of({id})});
         while (computers.size() < members.size()) {
             Computer& computer = add_computer(members);
-            computer.runs_old_library = world.setup.begins_with_old_library;
+            computer.holds_cluster_version = world.setup.holds_cluster_version;
             initialize(computer);
         }
     }
@@ -46,10 +46,11 @@ class SimulatedCluster {
         if (world.upgrade_laws) choose_release(computer);
         return computer;
     }
-    /// While the founders may have the earlier library, so may this computer.
+    /// If the founders hold the cluster version, this computer may do so too.
     void add_joining_computer() {
         Computer& computer = add_computer();
-        computer.runs_old_library = world.setup.begins_with_old_library && world.random.one_in(2);
+        computer.holds_cluster_version =
+            world.setup.holds_cluster_version && world.random.one_in(2);
         initialize(computer);
     }
     /// A drawn id would not tell the computer, so --init stores an id first.
@@ -113,8 +114,8 @@ class SimulatedCluster {
 
     /// Waits until each replica knows the latest cluster version, and has answered a command.
     void wait_until_begun() {
-        auto has_latest_version = [](const Computer& computer) {
-            return computer.status().cluster_version == latest_cluster_version;
+        auto has_latest_version = [this](const Computer& computer) {
+            return computer.status().cluster_version == world.setup.latest_cluster_version();
         };
         run_until(
             [&] { return std::all_of(computers.begin(), computers.end(), has_latest_version); },
@@ -247,13 +248,12 @@ class SimulatedCluster {
     }
 
     void check_cluster_version(const Computer& computer, const NodeStatus& status) {
-        if (status.cluster_version <= world.setup.old_cluster_version || computer.has_lost_data)
-            return;
+        if (status.cluster_version <= minimum_cluster_version || computer.has_lost_data) return;
         for (const Computer* other : active()) {
             const bool is_member = other->is_initial_member() && !clients.may_be_removed(other->id);
             const bool is_left_behind = other == &computer
-                                            ? other->runs_old_library
-                                            : is_member && !other->has_run_new_library;
+                                            ? other->holds_cluster_version
+                                            : is_member && !other->has_run_without_hold;
             world.verdict.require(
                 !is_left_behind, "the cluster version is raised only when all members support it",
                 [&] {

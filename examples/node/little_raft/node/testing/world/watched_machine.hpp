@@ -177,7 +177,7 @@ class WatchedMachine {
         constexpr const char* features[] = {"a state as bytes", "streams on the loop",
                                             "streams off the loop", "a database"};
         world_.record_feature(features[static_cast<int>(storage_)]);
-        if (storage_ == StateStorage::database && world_.setup.has_subdirectory())
+        if (storage_ == StateStorage::database && world_.setup.has_subdirectory)
             world_.record_feature("subdirectories");
     }
 
