@@ -19,70 +19,35 @@ target_link_libraries(hiredis_client PRIVATE little_raft_test_settings PkgConfig
 
 add_library(kv_test_support OBJECT main.cpp cluster.cpp faults.cpp history.cpp)
 target_compile_options(kv_test_support PUBLIC -O0) # The tests wait for most of the time that they run.
-target_link_libraries(kv_test_support PUBLIC little_raft_test_settings little_raft::testing doctest::doctest OpenSSL::Crypto
+target_link_libraries(kv_test_support PUBLIC little_raft_test_settings little_raft::testing doctest::doctest OpenSSL::SSL
                       PkgConfig::hiredis fmt::fmt little_raft_test_paths)
 target_compile_options(little_raft_kv_server PRIVATE "$<$<CONFIG:Quick>:-O1>")
 
-# The server of an earlier release. Without the Git history, the variable TARGET_is_missing says why there is no such target.
-function(little_raft_add_released_server target commit)
-    set(sources "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
-    execute_process(COMMAND "${PROJECT_SOURCE_DIR}/tests/compat/sources" ${commit} "${sources}"
-                    RESULT_VARIABLE status OUTPUT_VARIABLE reason OUTPUT_STRIP_TRAILING_WHITESPACE)
-    if(status EQUAL 77)
-        set(${target}_is_missing "${reason}" PARENT_SCOPE)
-        return()
-    elseif(NOT status EQUAL 0)
-        # Only the tests that need this server fail.
-        add_executable(${target} EXCLUDE_FROM_ALL "${sources}_unreadable.cpp")
-        file(WRITE "${sources}_unreadable.cpp" "#error The sources of commit ${commit} cannot be read from the Git history\n")
-        return()
-    endif()
-    get_directory_property(lua_headers DIRECTORY ../../examples/kv DEFINITION LUA_INCLUDE_DIR)
-    get_directory_property(lua_libraries DIRECTORY ../../examples/kv DEFINITION LUA_LIBRARIES)
-    add_executable(${target} "${sources}/examples/kv/kv_server.cpp")
-    target_include_directories(${target} PRIVATE "${sources}" "${lua_headers}")
-    target_compile_features(${target} PRIVATE cxx_std_20)
-    target_link_libraries(${target} PRIVATE OpenSSL::SSL SQLite::SQLite3 spdlog::spdlog ${lua_libraries})
-endfunction()
-
 if(LITTLE_RAFT_EXTENDED_TESTS)
-    find_package(spdlog REQUIRED)
-    find_package(SQLite3 REQUIRED)
-    little_raft_add_released_server(kv_released ce59f29)
-    little_raft_add_released_server(kv_second_release de9d032)
     little_raft_add_script(kv.packages packaging tests/kv/packages DEPENDS little_raft_kv_server
                            COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/packages" "${PROJECT_BINARY_DIR}")
     little_raft_add_setup(clients "${CMAKE_CURRENT_SOURCE_DIR}/clients/install" "${PROJECT_SOURCE_DIR}/.build/kv-clients")
 endif()
 
 get_directory_property(httplib DIRECTORY ../../examples/kv DEFINITION little_raft_httplib)
+# versions.cpp runs scripts in its own process.
+get_directory_property(lua_headers DIRECTORY ../../examples/kv DEFINITION LUA_INCLUDE_DIR)
+get_directory_property(lua_libraries DIRECTORY ../../examples/kv DEFINITION LUA_LIBRARIES)
+target_include_directories(kv_test_support SYSTEM PUBLIC "${lua_headers}")
+target_link_libraries(kv_test_support PUBLIC ${lua_libraries})
 
 function(little_raft_add_kv_test name program source)
     set(group kv)
-    set(targets ${program} little_raft_kv_server)
     set(run ${program} --server $<TARGET_FILE:little_raft_kv_server> --broken-disk $<TARGET_FILE:broken_disk>)
-    if((name MATCHES "^(upgrade|clients)" AND NOT LITTLE_RAFT_EXTENDED_TESTS) OR (name STREQUAL "metrics" AND NOT httplib))
+    if((name MATCHES "^(import_|clients)" AND NOT LITTLE_RAFT_EXTENDED_TESTS) OR (name STREQUAL "metrics" AND NOT httplib))
         return()
     elseif(name MATCHES "^clients")
         set(group clients)
-    elseif(name MATCHES "^upgrade")
-        set(group kv_migration) # These migrate stored data.
-        if(name MATCHES "^upgrade_(forwarding|second_release)$")
-            set(group kv_upgrade)
-        endif()
-        set(earlier kv_released)
-        if(name STREQUAL "upgrade_second_release")
-            set(earlier kv_second_release)
-        endif()
-        if(${earlier}_is_missing)
-            little_raft_add_test(kv.${name} ${group} "${source}" COMMAND "${CMAKE_COMMAND}" -E echo "${${earlier}_is_missing}")
-            set_tests_properties(kv.${name} PROPERTIES SKIP_REGULAR_EXPRESSION "skipped: ")
-            return()
-        endif()
-        list(APPEND targets ${earlier})
-        list(APPEND run --released $<TARGET_FILE:${earlier}>)
+    elseif(name MATCHES "^import_")
+        set(group kv_migration)
     endif()
-    little_raft_add_test(kv.${name} ${group} "${source}" CASE ${name} WAITS DEPENDS ${targets} COMMAND ${run} ${name})
+    little_raft_add_test(kv.${name} ${group} "${source}" CASE ${name} WAITS DEPENDS ${program} little_raft_kv_server
+                         COMMAND ${run} ${name})
     if(group STREQUAL "kv")
         set_tests_properties(kv.${name} PROPERTIES SKIP_RETURN_CODE 77) # No namespaces, or no IPv6.
         # AddressSanitizer must release freed memory soon, because these tests check the server's memory limits.

@@ -6,7 +6,7 @@ namespace kv_tests {
 
 std::vector<std::string> Cluster::command_of(std::size_t i, const std::filesystem::path& files,
                                              const std::vector<std::string>& arguments) const {
-    std::vector<std::string> command{options_.server, "--dir", files.string()};
+    std::vector<std::string> command{server_, "--dir", files.string()};
     for (const auto* more : {&options_.arguments, &arguments})
         command.insert(command.end(), more->begin(), more->end());
     auto by_default = [&](const std::string& option, const std::string& value) {
@@ -97,6 +97,13 @@ Reply write(Cluster& cluster, const std::vector<std::string>& command) {
     return insist(cluster, present_leader, command);
 }
 
+void stop(Cluster& cluster, std::size_t replica) {
+    cluster.process(replica).signal(SIGTERM);
+    if (!cluster.process(replica).reap(patience))
+        throw std::runtime_error("replica " + std::to_string(replica + 1) + " does not stop" +
+                                 cluster.logs());
+}
+
 bool log_says(Cluster& cluster, std::size_t replica, const std::string& text) {
     return wait_until(
         [&] { return read_file(cluster.log(replica)).find(text) != std::string::npos; });
@@ -148,6 +155,10 @@ void change_anyhow(Cluster& cluster, const std::vector<std::string>& command) {
 
 std::string raft_field(Cluster& cluster, std::size_t replica, const std::string& name) {
     return field(info(cluster, replica, "raft"), name);
+}
+
+std::string identity_of(Cluster& cluster, std::size_t replica) {
+    return raft_field(cluster, replica, "cluster_identity");
 }
 
 std::uint64_t counted(Cluster& cluster, std::size_t replica, const std::string& name) {

@@ -43,7 +43,6 @@ struct ClusterOptions {
     bool broken_disks = false;                   ///< Each replica's disk can be broken by disk().
     std::function<void(Cluster&)> prepare = {};  ///< Called when directories are there.
     bool start = true;                           ///< Otherwise the test starts its members.
-    std::string server = settings.server;        ///< The program.
     std::string host = "127.0.0.1";              ///< Where all are, without a wire.
     std::vector<std::string> names = {};  ///< By which replicas know each other, if not by that.
     bool forwards = false;                ///< All run with --forward-writes.
@@ -95,7 +94,7 @@ class Cluster {
     /// Replicas that start from here on have the usual election timeout.
     void allow_elections() { options_.keeps_leader = false; }
 
-    void set_server(const std::string& program) { options_.server = program; }
+    void set_server(const std::string& program) { server_ = program; }
     /// Of the first members: those that --bootstrap names.
     void set_replicas(std::size_t count) { options_.replicas = count; }
 
@@ -191,6 +190,7 @@ class Cluster {
     void grow_from_one_replica();
 
     Options options_;
+    std::string server_ = settings.server;
     TemporaryDirectory files_;
     std::filesystem::path secret_ = files_.path() / "secret";
     std::vector<std::unique_ptr<Replica>> replicas_;
@@ -202,6 +202,9 @@ Reply ask(Cluster& cluster, std::size_t replica, const std::vector<std::string>&
 /// A write, by whoever leads. Only for writes that may be done twice.
 Reply write(Cluster& cluster, const std::vector<std::string>& command);
 
+/// Asks a replica to stop, and waits until it has.
+void stop(Cluster& cluster, std::size_t replica);
+
 /// Whether a replica's log comes to hold this.
 bool log_says(Cluster& cluster, std::size_t replica, const std::string& text);
 
@@ -210,6 +213,9 @@ std::string info(Cluster& cluster, std::size_t replica, const std::string& secti
 
 /// The value of a field of INFO raft; empty if there is none.
 std::string raft_field(Cluster& cluster, std::size_t replica, const std::string& name);
+
+/// In hexadecimal digits; empty if the replica knows none.
+std::string identity_of(Cluster& cluster, std::size_t replica);
 
 /// Requests transfers until the replica leads. A transfer may fail if the replica stalls during
 /// writes, or is not yet connected to the others.

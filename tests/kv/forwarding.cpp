@@ -209,43 +209,4 @@ TEST_CASE("forwarding_after_watch") {
     CHECK(ask(cluster, 0, {"DBSIZE"}).is(":0"));
 }
 
-TEST_CASE("upgrade_forwarding") {
-    REQUIRE(!settings.released.empty());
-    Cluster cluster({.server = settings.released});
-    constexpr std::size_t old = 0;
-    REQUIRE(write(cluster, {"SET", "n", "0"}).is("+OK"));
-    cluster.set_server(settings.server);
-    cluster.set_arguments({"--forward-writes"});
-    for (std::size_t i : {1u, 2u}) {
-        cluster.process(i).signal(SIGTERM);
-        REQUIRE(cluster.process(i).reap(patience));
-        cluster.start(i);
-        CHECK(ask(cluster, i, {"GET", "n"}).is("$0"));
-    }
-    auto lead = [&](std::size_t to) {
-        const std::string id = std::to_string(to + 1);
-        REQUIRE(wait_until([&] {
-            bool all_know = true;
-            for (std::size_t i = 0; i < 3; ++i) {
-                Client(cluster.client_address(i)).call({"RAFT", "TRANSFER", id});
-                all_know = all_know && raft_field(cluster, i, "leader") == id;
-            }
-            return all_know;
-        }));
-    };
-    Client client(cluster.client_address(1), patience);
-    lead(old);
-    CHECK(cluster.moved_to(client.call({"INCR", "n"})) == old);
-    CHECK(client.call({"MULTI"}).is("+OK"));
-    CHECK(cluster.moved_to(client.call({"INCR", "n"})) == old);
-    CHECK(client.call({"DISCARD"}).is("+OK"));
-    CHECK(counted(cluster, 1, "writes_forwarded") == 0);
-
-    // The old replica applies forwarded writes like any other.
-    lead(2);
-    CHECK(client.call({"INCR", "n"}).is(":1"));
-    CHECK(ask(cluster, old, {"GET", "n"}).is("$1"));
-    CHECK(counted(cluster, old, "peer_malformed") == 0);
-}
-
 }  // namespace kv_tests

@@ -13,10 +13,8 @@ namespace {
 constexpr int skipped = 77;
 
 int usage() {
-    std::cerr << "Usage: kv_tests --server PROGRAM [--released PROGRAM] [--broken-disk LIBRARY] "
-                 "[--seconds N] [--seed "
-                 "S] [--verbose]\n"
-                 "                TEST\n"
+    std::cerr << "Usage: kv_tests --server PROGRAM [--broken-disk LIBRARY] [--seconds N] "
+                 "[--seed S] [--verbose] TEST\n"
                  "KV_SERVER, KV_SECONDS and LITTLE_RAFT_SEED in the environment override these.\n"
                  "TEST is the name of a single test, without wildcards or commas.\n"
                  "Exit code: 0 passed, 1 failed, 77 cannot be run on this machine.\n";
@@ -28,8 +26,6 @@ bool take_option(const std::string& name, const std::string& value) {
     kv_tests::Settings& settings = kv_tests::settings;
     if (name == "--server") {
         settings.server = value;
-    } else if (name == "--released") {
-        settings.released = value;
     } else if (name == "--broken-disk") {
         settings.broken_disk = value;
     } else if (name == "--seconds") {

@@ -46,19 +46,6 @@ TEST_CASE("init_and_inspect") {
     CHECK(log_says(cluster, 0, "will create a second, empty cluster"));
 }
 
-TEST_CASE("upgrade_not_begun_by_inspect") {
-    REQUIRE(!settings.released.empty());
-    Cluster cluster({.replicas = 1, .server = settings.released});
-    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
-    const std::string last = raft_field(cluster, 0, "last_applied");
-    cluster.process(0).kill_now();
-    check_offline(cluster, {"--inspect"}, 0, "index " + last + "\ndamage: none");
-    check_offline(cluster, {"--restore", "any", "--address", cluster.full_address(0)}, 1,
-                  "there is already data in");
-    cluster.start(0);
-    CHECK(ask(cluster, 0, {"GET", "kept"}).is("$1"));
-}
-
 TEST_CASE("skip_address_limit") {  // Labels: no_sanitizers
     Cluster cluster({.replicas = 1, .start = false});
     const std::filesystem::path limited = cluster.files() / "limited";

@@ -39,7 +39,6 @@ using Milliseconds = std::chrono::milliseconds;
 /// What the tests were asked for on their command line.
 struct Settings {
     std::string server = "kv_server";  ///< The program under test.
-    std::string released = "";         ///< The same of version 0.1.0a; empty if there is none.
     std::string broken_disk = "";      ///< The library that makes a disk fail; see broken_disk.cpp.
     std::uint64_t seed = 1;
     std::chrono::seconds length{4};  ///< For how long a test that has no end of its own goes on.

@@ -138,21 +138,19 @@ TEST_CASE("script_many_arguments") {
               .starts_with("-ERR the script takes more than "));
 }
 
-/// Ordinary scripts that fit the first version's limit, some of them barely.
+/// Ordinary scripts that fitted the first version's limit, some of them barely, still fit.
 TEST_CASE("script_headroom") {
     const std::string records =
         "local t, text = {}, ('x'):rep(400) for i = 1, 3000 do "
         "redis.call('set', 'job:' .. i, '{id: ' .. 100000 + i .. ', text: ' .. text .. '}') end ";
-    for (const std::string version : {"1", "2"}) {
-        Cluster cluster({.replicas = 1, .arguments = {"--cluster-version-max", version}});
-        Client client(cluster.client_address(cluster.wait_for_leader()), patience);
-        for (const std::string& script : {
-                 std::string("for i = 1, 38000 do redis.call('incrby', 'n', i) end"),
-                 records + "for i = 1, 3000 do table.insert(t, redis.call('get', 'job:' .. i)) end "
-                           "for _, job in ipairs(t) do local id = tonumber(job:match('%d+')) end",
-             })
-            CHECK_MESSAGE(client.call({"EVAL", script, "0"}).is("nil"), version, ": ", script);
-    }
+    Cluster cluster({.replicas = 1});
+    Client client(cluster.client_address(cluster.wait_for_leader()), patience);
+    for (const std::string& script : {
+             std::string("for i = 1, 38000 do redis.call('incrby', 'n', i) end"),
+             records + "for i = 1, 3000 do table.insert(t, redis.call('get', 'job:' .. i)) end "
+                       "for _, job in ipairs(t) do local id = tonumber(job:match('%d+')) end",
+         })
+        CHECK_MESSAGE(client.call({"EVAL", script, "0"}).is("nil"), script);
 }
 
 TEST_CASE("script_replies") {

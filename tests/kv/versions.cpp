@@ -1,4 +1,4 @@
-// Cluster versions: the rules of each stay as they are, and the next one waits for all members.
+// Cluster versions: the rules of each stay as they are, and older data is raised to the minimum.
 #include "examples/kv/base/versions.hpp"
 
 #include <doctest/doctest.h>
@@ -7,6 +7,8 @@
 #include <sstream>
 
 #include "cluster.hpp"
+#include "examples/kv/machine/batches.hpp"
+#include "old_data.hpp"
 #include "tests/support/paths.hpp"
 
 namespace kv_tests {
@@ -41,94 +43,103 @@ std::vector<Pinned> read_pinned() {
     return cases;
 }
 
-/// Each line of the last reply ends in a bar.
-std::string send_pinned(const Address& leader, const std::string& request) {
-    std::vector<Words> commands{{"FLUSHALL"}};
-    if (request.starts_with("MULTI;"))
-        for (const std::string& command : split(request, ';'))
-            commands.push_back(split(command, ' '));
-    else
-        commands.push_back({"EVAL", request, "1", "key", "argument"});
-    RawConnection connection(leader);
-    std::string reply;
-    for (const Words& command : commands) {
-        REQUIRE(connection.send(encode(command)));
-        reply = connection.receive_reply().value();
-    }
+/// Each line ends in a bar.
+std::string with_bars(std::string reply) {
     std::erase(reply, '\r');
     std::ranges::replace(reply, '\n', '|');
     return reply;
 }
 
-/// It does not tell its steps.
-void check_replies_of_second_release() {
-    Cluster cluster({.replicas = 1, .server = settings.released});
-    const Address leader = cluster.client_address(cluster.wait_for_leader());
-    for (const Pinned& pinned : read_pinned()) {
-        const std::string& result = pinned.results.at(0);
-        CHECK_MESSAGE(send_pinned(leader, pinned.request) == result.substr(result.find(' ') + 1),
-                      pinned.request);
-    }
+bool is_transaction(const Pinned& pinned) { return pinned.request.starts_with("MULTI;"); }
+
+std::vector<Words> commands_of(const Pinned& pinned) {
+    if (!is_transaction(pinned)) return {{"EVAL", pinned.request, "1", "key", "argument"}};
+    std::vector<Words> commands;
+    for (const std::string& command : split(pinned.request, ';'))
+        commands.push_back(split(command, ' '));
+    return commands;
 }
 
-/// The names in the server's table that a script does not take for unknown.
-std::string commands_in_scripts(Client& client) {
-    std::string names;
-    const std::string table = client.call({"COMMAND"}).text;
-    for (std::size_t at = 0; (at = table.find("[$", at)) != table.npos;) {
-        at += 2;
-        const std::string name = table.substr(at, table.find(',', at) - at);
-        if (!client.call({"EVAL_RO", "return redis.pcall(ARGV[1])", "0", name})
-                 .starts_with("-ERR Unknown Redis command"))
-            names += name + " ";
-    }
-    return names;
+const std::string& result_of(const Pinned& pinned, std::uint64_t version) {
+    constexpr std::size_t result_by_version[] = {0, 1, 1};
+    static_assert(std::size(result_by_version) == kv::latest_version);
+    REQUIRE(pinned.results.size() == result_by_version[kv::latest_version - 1] + 1);
+    return pinned.results[result_by_version[version - 1]];
 }
+
+std::string packed_words(const Words& words) {
+    return kv::pack_command(0, kv::Words(words.begin(), words.end()));
+}
+
+/// Runs scripts and transactions as a replay of entries of one version does. No server writes
+/// entries of the early versions, and a server's replay does not show the replies.
+class Replay {
+ public:
+    explicit Replay(std::uint64_t version) : version_(version) {}
+
+    /// Returns the steps, a blank, and the reply in RESP2.
+    std::string run(const std::vector<Words>& commands, bool is_transaction) {
+        Words packed;
+        for (const Words& command : commands) packed.push_back(packed_words(command));
+        const kv::Batch batch{is_transaction, false, {}, {packed.begin(), packed.end()}};
+        const std::uint64_t before = batches_.work().steps();
+        std::string reply;
+        store_.hide_wall_clock(true);
+        batches_.run_logged(batch, version_, /*needs_reply=*/true, reply);
+        store_.hide_wall_clock(false);
+        if (kv::has_resp3_types(reply)) reply = kv::to_resp2(reply);
+        return std::to_string(batches_.work().steps() - before) + " " + with_bars(reply);
+    }
+
+    std::string run(const Pinned& pinned) {
+        run({{"FLUSHALL"}}, true);
+        const std::vector<Words> commands = commands_of(pinned);
+        if (!is_transaction(pinned)) return run(commands, false);
+        return run({commands.begin() + 1, commands.end() - 1}, true);  // Without MULTI and EXEC.
+    }
+
+    /// The names in the server's table that a script does not take for unknown.
+    std::string commands_in_scripts() {
+        std::string names;
+        for (const kv::CommandSpec& spec : kv::command_table) {
+            const std::string name(spec.name);
+            if (run({{"EVAL_RO", "return redis.pcall(ARGV[1])", "0", name}}, false)
+                    .find("-ERR Unknown Redis command") == std::string::npos)
+                names += name + " ";
+        }
+        return names;
+    }
+
+ private:
+    std::uint64_t version_;
+    kv::Store store_;
+    kv::Batches batches_{store_};
+};
 
 /// What it stores tells by which rules it ran.
-const Words probe{"EVAL", "return redis.call('set', KEYS[1], redis.pcall('nosuch').err)", "1"};
+Words probe(const std::string& key) {
+    return {"EVAL", "return redis.call('set', KEYS[1], redis.pcall('nosuch').err)", "1", key};
+}
 const std::string by_first_rules = "$ERR Unknown Redis command called from script";
 const std::string by_second_rules = by_first_rules + ": 'nosuch'";
 
-void store_probe(Cluster& cluster, const std::string& key) {
-    Words command = probe;
-    command.push_back(key);
-    REQUIRE(write(cluster, command).is("+OK"));
+kv::Command stored_probe(const std::string& key, std::uint64_t version) {
+    const std::string script = packed_words(probe(key));
+    return stored_write(kv::Batch{false, false, {}, {script}}.words(), version);
 }
 
-void check_probes(Cluster& cluster, std::size_t i) {
-    CHECK(ask(cluster, i, {"GET", "before"}).text == by_first_rules);
-    CHECK(ask(cluster, i, {"GET", "after"}).text == by_second_rules);
+/// A log that an earlier release has left at this version.
+std::vector<kv::Command> old_log(std::uint64_t version) {
+    return {stored_probe("first", kv::first_version), stored_probe("last", version),
+            stored_write({"SET", "expired", "1", "PX", "1"}, version)};
 }
 
-bool reaches_version(Cluster& cluster, std::size_t i, const std::string& version) {
-    return wait_until([&] { return raft_field(cluster, i, "cluster_version") == version; });
+void check_probes(Cluster& cluster, std::size_t i, std::uint64_t old_version) {
+    CHECK(ask(cluster, i, {"GET", "first"}).text == by_first_rules);
+    CHECK(ask(cluster, i, {"GET", "last"}).text ==
+          (old_version == kv::first_version ? by_first_rules : by_second_rules));
+    CHECK(ask(cluster, i, {"GET", "new"}).text == by_second_rules);
 }
-
-void stop(Cluster& cluster, std::size_t i) {
-    cluster.process(i).signal(SIGTERM);
-    REQUIRE(cluster.process(i).reap(patience));
-}
-
-void check_refuses_directory(Cluster& cluster, std::size_t i, const std::string& why) {
-    cluster.start_again(i);
-    const std::optional<Ended> ended = cluster.process(i).reap(patience);
-    CHECK((ended && ended->code == exit_code_of_fault));
-    CHECK_MESSAGE(tail_of(cluster.log(i), 1).find(why) != std::string::npos, cluster.logs());
-}
-
-void check_refuses_newcomer(Cluster& cluster, std::size_t i) {
-    cluster.start(i);
-    const std::size_t leader = cluster.wait_for_leader();
-    RawConnection asking(cluster.client_address(leader));
-    REQUIRE(asking.send(encode({"RAFT", "ADD", std::to_string(i + 1), cluster.full_address(i)})));
-    CHECK_MESSAGE(log_says(cluster, leader, "its version is too old for this cluster"),
-                  cluster.logs());
-    CHECK(raft_field(cluster, i, "last_log_index") == "0");
-    cluster.process(i).kill_now();
-}
-
-const Words held{"--cluster-version-max", "1"};
 
 }  // namespace
 
@@ -142,146 +153,144 @@ TEST_CASE("version_rules") {  // Labels: slow
         "unlink unwatch watch ";
     const std::string commands_by_version[] = {first_commands, first_commands, first_commands};
     static_assert(std::size(commands_by_version) == kv::latest_version);
-    constexpr std::size_t result_by_version[] = {0, 1, 1};
-    static_assert(std::size(result_by_version) == kv::latest_version);
 
     for (std::uint64_t version = kv::first_version; version <= kv::latest_version; ++version) {
         CAPTURE(version);
-        Cluster cluster(
-            {.replicas = 1, .arguments = {"--cluster-version-max", std::to_string(version)}});
-        Client client(cluster.client_address(cluster.wait_for_leader()), patience);
-        REQUIRE(reaches_version(cluster, 0, std::to_string(version)));
-        CHECK(commands_in_scripts(client) == commands_by_version[version - 1]);
-        auto steps = [&] { return std::stoull(raft_field(cluster, 0, "script_steps")); };
-        for (const Pinned& pinned : read_pinned()) {
-            REQUIRE(pinned.results.size() == result_by_version[kv::latest_version - 1] + 1);
-            const std::uint64_t before = steps();
-            const std::string reply = send_pinned(client.address(), pinned.request);
-            CHECK_MESSAGE((std::to_string(steps() - before) + " " + reply) ==
-                              pinned.results[result_by_version[version - 1]],
-                          pinned.request);
+        Replay replay(version);
+        CHECK(replay.commands_in_scripts() == commands_by_version[version - 1]);
+        for (const Pinned& pinned : read_pinned())
+            CHECK_MESSAGE(replay.run(pinned) == result_of(pinned, version), pinned.request);
+    }
+}
+
+TEST_CASE("version_rules_of_the_server") {  // Labels: slow
+    Cluster cluster({.replicas = 1});
+    RawConnection connection(cluster.client_address(cluster.wait_for_leader()));
+    auto call = [&](const Words& command) {
+        REQUIRE(connection.send(encode(command)));
+        return with_bars(connection.receive_reply().value());
+    };
+    auto steps = [&] { return std::stoull(raft_field(cluster, 0, "script_steps")); };
+    for (const Pinned& pinned : read_pinned()) {
+        const std::uint64_t before = steps();
+        std::string reply = call({"FLUSHALL"});
+        for (const Words& command : commands_of(pinned)) reply = call(command);
+        CHECK_MESSAGE((std::to_string(steps() - before) + " " + reply) ==
+                          result_of(pinned, kv::latest_version),
+                      pinned.request);
+    }
+}
+
+TEST_CASE("version_max_below_minimum") {
+    Cluster cluster({.replicas = 1, .arguments = {"--cluster-version-max", "3"}});
+    CHECK(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    for (const auto& [version, why] : {std::pair("0", "cluster version 3 or later"),
+                                       {"2", "cluster version 3 or later"},
+                                       {"4", "only up to 3"}}) {
+        const Ran ran = run_command({settings.server, "--cluster-version-max", version});
+        CHECK_MESSAGE((ran.code == 2 && ran.output.find(why) != std::string::npos), ran.output);
+    }
+}
+
+TEST_CASE("version_of_a_new_cluster") {
+    Cluster cluster({.replicas = 1});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    stop(cluster, 0);
+    const std::vector<kv::Command> log = read_stored_log(cluster, 0);
+    REQUIRE(log.size() > 2);
+    CHECK(log.front().body->find("cluster identity") != std::string::npos);
+    for (const kv::Command& command : log) CHECK(command.version == kv::minimum_version);
+}
+
+TEST_CASE("version_raised_without_a_member") {
+    for (const std::uint64_t version : {kv::first_version, kv::version_of_metering}) {
+        CAPTURE(version);
+        Cluster cluster({.spares = 1, .start = false});
+        const std::vector<kv::Command> old = old_log(version);
+        for (std::size_t i : {0u, 1u, 2u}) store_log(cluster, i, 3, old);
+        auto index = [&] { return read_file(cluster.directory(0) / "raft.index"); };
+        CHECK(index().starts_with("little_raft log 1"));
+        for (std::size_t i : {0u, 1u}) cluster.start_again(i);
+        REQUIRE(write(cluster, probe("new")).is("+OK"));
+        for (std::size_t i : {0u, 1u}) check_probes(cluster, i, version);
+        CHECK(index().starts_with("little_raft log 2"));
+
+        // Not even the entry that tells the time, for the expired key, has an old version.
+        for (std::size_t i : {0u, 1u}) stop(cluster, i);
+        const std::vector<kv::Command> log = read_stored_log(cluster, 0);
+        REQUIRE(log.size() > old.size());
+        for (std::size_t i = 0; i < log.size(); ++i)
+            CHECK(log[i].version == (i < old.size() ? old[i].version : kv::minimum_version));
+
+        // One log has entries of several versions. A member that is added later gets a snapshot.
+        cluster.set_arguments({"--snapshot-every", "4"});
+        for (std::size_t i : {0u, 1u, 2u}) cluster.start_again(i);
+        for (int i = 0; i < 10; ++i) REQUIRE(write(cluster, {"SET", "more", "1"}).is("+OK"));
+        for (std::size_t i : {0u, 1u, 2u})
+            REQUIRE(wait_until(
+                [&] { return std::atoi(raft_field(cluster, i, "first_log_index").c_str()) > 10; }));
+        cluster.start(3);
+        change_anyhow(cluster, {"RAFT", "ADD", "4", cluster.full_address(3)});
+        for (std::size_t i : {0u, 1u, 2u, 3u}) {
+            check_probes(cluster, i, version);
+            CHECK(raft_field(cluster, i, "cluster_version") == "3");
         }
     }
 }
 
-TEST_CASE("version_gate") {
-    Cluster cluster({.spares = 2, .start = false});
-    for (std::size_t i : {0u, 1u}) cluster.start(i);
-    cluster.set_arguments(held);
-    cluster.start(2);
-    store_probe(cluster, "before");
-    // A member that is down has announced nothing.
-    stop(cluster, 2);
-    store_probe(cluster, "before");
-    for (std::size_t i : {0u, 1u}) CHECK(raft_field(cluster, i, "cluster_version") == "1");
-
-    cluster.set_arguments({});
-    cluster.start(2);
-    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "3"));
-    store_probe(cluster, "after");
-    // One log has entries of both versions. The next start has the snapshot that this one makes.
-    cluster.set_arguments({"--snapshot-every", "4"});
-    cluster.kill_and_restart_all();
-    for (int i = 0; i < 10; ++i) REQUIRE(write(cluster, {"SET", "more", "1"}).is("+OK"));
-    for (std::size_t i : {0u, 1u, 2u}) {
-        check_probes(cluster, i);
-        REQUIRE(
-            wait_until([&] { return std::stoi(raft_field(cluster, i, "first_log_index")) > 10; }));
+TEST_CASE("version_raised_with_a_full_log") {
+    // With this much memory, the log's limit is 8 MB, and the log is full at four times that.
+    Cluster cluster({.arguments = {"--maxmemory", "32000000"}, .start = false});
+    std::vector<kv::Command> old(
+        40, stored_write({"SET", "small", std::string(1'000'000, 'x')}, kv::version_of_metering));
+    old.front() = stored_write({"SETRANGE", "large", "14000000", "x"}, kv::version_of_metering);
+    // Files may be as large as a segment of the log, but not as a snapshot.
+    const std::filesystem::path limited = cluster.files() / "limited";
+    std::ofstream(limited) << "#!/bin/sh\nexec prlimit --fsize=12000000 '" << settings.server
+                           << "' \"$@\"\n";
+    std::filesystem::permissions(limited, std::filesystem::perms::owner_all);
+    cluster.set_server(limited);
+    for (std::size_t i : {0u, 1u}) store_log(cluster, i, 3, old);
+    for (std::size_t i : {0u, 1u}) cluster.start_again(i);
+    auto refuses = [&](std::size_t i) {
+        return Client(cluster.client_address(i), 2s)
+            .call({"SET", "more", "1"})
+            .starts_with("-NOSPACE the log is full");
+    };
+    REQUIRE_MESSAGE(wait_until([&] { return refuses(0) || refuses(1); }), cluster.logs());
+    CHECK(write(cluster, {"DEL", "small"}).starts_with(":"));
+    for (std::size_t i : {0u, 1u}) {
+        CHECK(ask(cluster, i, {"EXISTS", "small"}).is(":0"));
+        CHECK(raft_field(cluster, i, "cluster_version") == "3");
     }
-
-    // A member that is added later learns the version from a snapshot.
-    cluster.start(3);
-    REQUIRE(write(cluster, {"RAFT", "ADD", "4", cluster.full_address(3)}).is("+OK"));
-    check_probes(cluster, 3);
-    stop(cluster, 3);
-    cluster.set_arguments(held);
-    check_refuses_directory(cluster, 3,
-                            "needs cluster version 3, but this binary supports only up to 1");
-    check_refuses_newcomer(cluster, 4);
-}
-
-TEST_CASE("version_of_the_log_format") {
-    Cluster cluster({.replicas = 1, .arguments = {"--cluster-version-max", "2"}});
-    auto index = [&] { return read_file(cluster.directory(0) / "raft.index"); };
-    REQUIRE(reaches_version(cluster, 0, "2"));
-    REQUIRE(write(cluster, {"SET", "first", "format"}).is("+OK"));
-    stop(cluster, 0);
-    CHECK(index().starts_with("little_raft log 1"));
-    cluster.set_arguments({});
-    cluster.start(0);
-    REQUIRE(reaches_version(cluster, 0, "3"));
-    REQUIRE(write(cluster, {"SET", "second", "format"}).is("+OK"));
-    CHECK(index().starts_with("little_raft log 2"));
-    cluster.kill_and_restart_all();
-    for (const char* key : {"first", "second"}) CHECK(ask(cluster, 0, {"GET", key}).is("$format"));
 }
 
 TEST_CASE("version_recovery") {
     namespace fs = std::filesystem;
-    Cluster cluster({.replicas = 1, .arguments = held});
-    store_probe(cluster, "before");
-    stop(cluster, 0);
-    cluster.set_arguments({});
-    cluster.start(0);
-    REQUIRE(reaches_version(cluster, 0, "3"));
-    store_probe(cluster, "after");
-    REQUIRE(!ask(cluster, 0, {"RAFT", "SNAPSHOT"}).starts_with("-"));
-    stop(cluster, 0);
-    const fs::path directory = cluster.directory(0), backup = cluster.files() / "backup";
-    fs::copy(directory / "backup", backup);
-
-    for (bool restores : {false, true}) {
-        Words command{settings.server, "--id", "1", "--dir", directory, "--alone"};
-        if (restores) {
-            fs::remove_all(directory);
-            command.back() = "--restore";
-            command.insert(command.end(), {backup, "--address", cluster.full_address(0)});
-        }
-        REQUIRE(run_command(command).code == 0);
-        cluster.set_arguments(held);
-        check_refuses_directory(cluster, 0, "needs cluster version 3");
-        cluster.set_arguments({});
+    Cluster cluster({.replicas = 1, .start = false});
+    const fs::path directory = cluster.directory(0);
+    store_log(cluster, 0, 1, old_log(kv::first_version));
+    // A snapshot has the format of a backup.
+    const fs::path backup = unpack_first_release(cluster) / "1" / "snapshot";
+    const Words offline{settings.server, "--id", "1", "--dir", directory};
+    auto recover = [&](const Words& options) {
+        Words command = offline;
+        command.insert(command.end(), options.begin(), options.end());
+        const Ran ran = run_command(command);
+        REQUIRE_MESSAGE(ran.code == 0, ran.output);
+        CHECK(stored_version(cluster, 0) == kv::minimum_version);
         cluster.start_again(0);
-        check_probes(cluster, 0);
-        stop(cluster, 0);
-    }
-}
-
-/// From 0.1.0b, commit de9d032, one replica at a time.
-TEST_CASE("upgrade_second_release") {
-    REQUIRE(!settings.released.empty());
-    check_replies_of_second_release();
-    Cluster cluster({.spares = 1, .server = settings.released});
-    int counter = 0;
-    auto restart_with = [&](std::size_t i, const std::string& server) {
-        stop(cluster, i);
-        cluster.set_server(server);
-        cluster.start(i);
-        REQUIRE(write(cluster, {"EVAL", "return redis.call('set', 'n', ARGV[1])", "0",
-                                std::to_string(++counter)})
-                    .is("+OK"));
-        CHECK(ask(cluster, i, {"GET", "n"}).text == "$" + std::to_string(counter));
+        REQUIRE(write(cluster, probe("new")).is("+OK"));
     };
-    for (std::size_t i : {0u, 1u}) restart_with(i, settings.server);
-    // The new program leads, and the old one applies its entries, and can take its place.
-    REQUIRE(wait_until([&] {
-        Client(cluster.client_address(cluster.wait_for_leader())).call({"RAFT", "TRANSFER", "1"});
-        return cluster.leader() == 0;
-    }));
-    store_probe(cluster, "before");
-    restart_with(0, settings.released);
-    for (std::size_t i : {0u, 1u, 2u})
-        CHECK(ask(cluster, i, {"GET", "before"}).text == by_first_rules);
 
-    for (std::size_t i : {0u, 2u}) restart_with(i, settings.server);
-    for (std::size_t i : {0u, 1u, 2u}) REQUIRE(reaches_version(cluster, i, "3"));
-    store_probe(cluster, "after");
-    for (std::size_t i : {0u, 1u, 2u}) check_probes(cluster, i);
+    recover({"--alone"});
+    check_probes(cluster, 0, kv::first_version);
+    stop(cluster, 0);
 
-    stop(cluster, 2);
-    cluster.set_server(settings.released);
-    check_refuses_directory(cluster, 2, "is of another version of this program");
-    check_refuses_newcomer(cluster, 3);
+    fs::remove_all(directory);
+    recover({"--restore", backup, "--address", cluster.full_address(0)});
+    CHECK(ask(cluster, 0, {"EXISTS", "in the snapshot empty"}).is(":1"));
+    CHECK(ask(cluster, 0, {"GET", "new"}).text == by_second_rules);
 }
 
 }  // namespace kv_tests

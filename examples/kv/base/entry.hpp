@@ -28,7 +28,7 @@ struct CommandId {
 struct Command {
     CommandId id;
     std::shared_ptr<const std::string> body;
-    std::uint64_t version = first_version;
+    std::uint64_t version = first_version;  ///< Stored entries of the first version omit it.
 
     CommandId get_id() const { return id; }
     std::uint64_t get_cluster_version() const { return version; }
@@ -59,15 +59,13 @@ inline std::optional<std::uint64_t> unpack_command(std::string_view body, Words&
 
 }  // namespace kv
 
-/// On the wire and on disk. An entry of the first version is as 0.1.0a and 0.1.0b have it.
+/// On the wire and on disk: the body and the id. Unless the entry is of the first version, a marker
+/// precedes them, and the version follows.
 template <>
 struct little_raft::node::detail::TransitionFormat<kv::Command> {
     /// No body begins so, since MessagePack does not use this byte.
     static constexpr std::string_view has_version = "\xc1";
 
-    /// Safety: 0.1.0a and 0.1.0b skip a body that they do not know. But they expect a number after
-    /// the first string, so they cannot decode an entry that has a version, and never acknowledge
-    /// such an entry.
     static void put(Writer& out, const kv::Command& command) {
         if (command.version > kv::first_version) out.bytes(has_version);
         out.bytes(*command.body).number(command.id.process).number(command.id.number);

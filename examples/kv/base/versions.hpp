@@ -17,6 +17,8 @@ inline constexpr std::uint64_t first_version = 1;
 inline constexpr std::uint64_t version_of_metering = 2;
 /// The log has its second format on disk. Entries follow the rules of the version before.
 inline constexpr std::uint64_t version_of_log_blocks = 3;
+/// No entry is proposed below this version. Stored entries of earlier versions are still replayed.
+inline constexpr std::uint64_t minimum_version = version_of_log_blocks;
 inline constexpr std::uint64_t latest_version = version_of_log_blocks;
 
 /// What a transaction or a script may take. The second version has higher prices, and more steps

@@ -34,13 +34,12 @@ class BatchWork {
     std::uint64_t steps() const { return steps_; }
     bool was_last_long() const { return last_steps_ > steps_max / 16; }
 
-    /// Only running a script shows how long it is, so a new one has the highest. So have all in the
-    /// first version, whose members may apply them in one poll.
-    std::size_t weight_of(std::size_t script, std::uint64_t version) const {
+    /// Only running a script shows how long it is, so a new one has the highest.
+    std::size_t weight_of(std::size_t script) const {
         constexpr std::size_t highest = weight_in_flight_max / 4;
         if (script == 0) return 0;
         const auto known = recent_steps_.find(script);
-        if (known == recent_steps_.end() || version == first_version) return highest;
+        if (known == recent_steps_.end()) return highest;
         return std::min(1 + known->second * weight_in_flight_max / steps_max, highest);
     }
 

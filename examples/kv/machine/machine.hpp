@@ -99,7 +99,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
                     loop().wake);
     }
 
-    /// The entry gets the highest version that this replica's log has had.
+    /// The entry gets the highest version that this replica's log has had. Precondition:
+    /// cluster_version() has reached the minimum.
     void write(std::uint64_t ticket, std::uint64_t time, const Words& words) {
         write({process_, ticket}, time, words);
     }
@@ -123,16 +124,16 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     /// Of the cluster; it counts if the log has none by then. Until it has ended, others are
     /// ignored, and this returns false.
     bool propose_identity(std::string_view identity) {
-        if (std::exchange(proposes_identity_, true)) return false;
+        if (waits_to_retry() || std::exchange(proposes_identity_, true)) return false;
         auto body = std::make_shared<const std::string>(pack_command(0, {identity_word, identity}));
-        writes_.push_back({{process_, identity_ticket}, std::move(body)});
+        writes_.push_back({{process_, identity_ticket}, std::move(body), minimum_version});
         return true;
     }
 
     /// Any entry raises the cluster's version to its own, so this one needs no words.
     std::uint64_t cluster_version() const { return store_.cluster_version(); }
     void propose_cluster_version(std::uint64_t version) {
-        if (std::exchange(proposes_version_, true)) return;
+        if (waits_to_retry() || std::exchange(proposes_version_, true)) return;
         auto body = std::make_shared<const std::string>(pack_command(0, {}));
         writes_.push_back({{process_, version_ticket}, std::move(body), version});
         loop().wake();
@@ -179,6 +180,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         if (id.number == identity_ticket || id.number == version_ticket) {
             bool& proposes = id.number == identity_ticket ? proposes_identity_ : proposes_version_;
             proposes = proposes && (state == queued || state == committed);
+            if (state == abandoned_overloaded) retry_at_ = little_raft::Clock::now() + retry_after;
             return;
         }
         switch (state) {
@@ -225,11 +227,12 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     }
 
  private:
-    /// No client can send it: it is no command that find_command() knows, so version 0.1.0a skips
-    /// it.
+    /// No client can send it, since find_command() does not know it.
     static constexpr std::string_view identity_word = "cluster identity";
     static constexpr std::uint64_t identity_ticket = 0;  // Those of clients begin at 1.
     static constexpr std::uint64_t version_ticket = UINT64_MAX;
+    /// While a full log refuses the identity or the raising entry, the loop must not spin.
+    static constexpr std::chrono::milliseconds retry_after{100};
 
     // ----- What the adapter calls ----------------------------------------------------------------
 
@@ -253,6 +256,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     }
 
     // ---------------------------------------------------------------------------------------------
+
+    bool waits_to_retry() const { return little_raft::Clock::now() < retry_at_; }
 
     void end_write(CommandId id, Outcome how, std::string_view reply) {
         is_forwarded(id) ? server_.forwarded_ended(id, how, reply)
@@ -346,6 +351,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
     Words words_;        // Of the command that runs, kept for its memory.
     std::string reply_;  // What that says.
     bool proposes_identity_ = false, proposes_version_ = false;
+    Time retry_at_ = {};
 };
 
 }  // namespace kv

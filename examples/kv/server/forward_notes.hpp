@@ -61,11 +61,6 @@ struct Refusal {
     }
 };
 
-/// Versions 0.1.0a and 0.1.0b do not: they ignore notes, or hang up.
-inline bool takes_forwarded_writes(const Transport::Peer& peer) {
-    return peer.said && (peer.said->abilities & ability_to_take_forwarded) != 0;
-}
-
 }  // namespace kv
 
 #endif  // KV_FORWARD_NOTES_HPP

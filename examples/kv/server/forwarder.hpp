@@ -137,10 +137,7 @@ class Forwarder {
         if (leader_wait_.is_out_of_cluster()) return Route::closed;
         if (!leader_wait_.can_send()) return Route::wait;
         if (server_.status.leader == server_.id) return Route::open;
-        for (const PeerInfo::Peer& peer : server_.peer_info.peers())
-            if (peer.id == server_.status.leader)
-                return takes_forwarded_writes(peer) ? Route::open : Route::closed;
-        return Route::wait;
+        return server_.peer_info.is_dialled_by(*server_.status.leader) ? Route::open : Route::wait;
     }
 
     void send_all() {

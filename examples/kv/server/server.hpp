@@ -284,7 +284,8 @@ class Server {
                     .members_option = "--bootstrap",
                     .auto_join = options_.auto_join,
                     .priority = options_.priority,
-                    .uses_time = true}};
+                    .uses_time = true,
+                    .cluster_version_min = minimum_version}};
     Storage& storage_ = driver_.storage();
     PeerConnections& peers_ = driver_.connections();
     Machine& machine_ = driver_.machine();

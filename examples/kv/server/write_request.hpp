@@ -61,17 +61,16 @@ struct WriteRequest {
 /// What decides whether a write is taken.
 struct WriteNeeds {
     std::size_t key_slot = 0;  ///< For MOVED.
-    bool grows = false, is_new = false;
+    bool grows = false;
     std::size_t first_script = 0;  ///< For BatchWork.
 
     bool runs_script() const { return first_script != 0; }
 
     static WriteNeeds of(const WriteRequest& request) {
-        WriteNeeds needs{.is_new = request.is_transaction()};
+        WriteNeeds needs;
         request.for_each_command([&](const CommandSpec& spec, const Words& words) {
             if (std::size_t slot = slot_of(spec, words)) needs.key_slot = slot;
             needs.grows |= spec.grows;
-            needs.is_new |= spec.is_new;
             if (spec.kind == Kind::script && !needs.runs_script())
                 needs.first_script = BatchWork::hash_of_script(words);
         });

@@ -33,8 +33,7 @@ struct CommandSpec {
     /// Which words are keys, as COMMAND tells: the first, the last (negative: from the end) and how
     /// far apart; 0 where there are none.
     int first_key = 0, last_key = 0, key_step = 0;
-    bool grows = false;   ///< It may take more memory, so it is refused where there is none left.
-    bool is_new = false;  ///< It goes into the log, and version 0.1.0a cannot apply it.
+    bool grows = false;  ///< It may take more memory, so it is refused where there is none left.
     /// Safety: a new command of any kind names a new version here, since scripts see the table.
     std::uint64_t since = first_version;
 };
@@ -642,17 +641,17 @@ inline constexpr CommandSpec command_table[] = {
     {"cluster", -2, Kind::server},
     {"command", -1, Kind::server},
     {"config", -2, Kind::server},
-    {"copy", -3, Kind::write, commands::copy, 1, 2, 1, true, true},
+    {"copy", -3, Kind::write, commands::copy, 1, 2, 1, true},
     {"dbsize", 1, Kind::read, commands::dbsize},
     {"decr", 2, Kind::write, commands::decr, 1, 1, 1, true},
     {"decrby", 3, Kind::write, commands::decrby, 1, 1, 1, true},
     {"del", -2, Kind::write, commands::del, 1, -1, 1},
     {"discard", 1, Kind::transaction},
     {"echo", 2, Kind::server},
-    {"eval", -3, Kind::script, nullptr, 0, 0, 0, false, true},
-    {"eval_ro", -3, Kind::script, nullptr, 0, 0, 0, false, true},
-    {"evalsha", -3, Kind::script, nullptr, 0, 0, 0, false, true},
-    {"evalsha_ro", -3, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"eval", -3, Kind::script},
+    {"eval_ro", -3, Kind::script},
+    {"evalsha", -3, Kind::script},
+    {"evalsha_ro", -3, Kind::script},
     {"exec", -1, Kind::transaction},
     {"exists", -2, Kind::read, commands::exists, 1, -1, 1},
     {"expire", -3, Kind::write, commands::expire, 1, 1, 1},
@@ -662,13 +661,13 @@ inline constexpr CommandSpec command_table[] = {
     {"flushdb", -1, Kind::write, commands::flushall},
     {"get", 2, Kind::read, commands::get, 1, 1, 1},
     {"getdel", 2, Kind::write, commands::getdel, 1, 1, 1},
-    {"getex", -2, Kind::write, commands::getex, 1, 1, 1, false, true},
+    {"getex", -2, Kind::write, commands::getex, 1, 1, 1},
     {"getrange", 4, Kind::read, commands::getrange, 1, 1, 1},
     {"getset", 3, Kind::write, commands::getset, 1, 1, 1, true},
     {"hello", -1, Kind::server},
     {"incr", 2, Kind::write, commands::incr, 1, 1, 1, true},
     {"incrby", 3, Kind::write, commands::incrby, 1, 1, 1, true},
-    {"incrbyfloat", 3, Kind::write, commands::incrbyfloat, 1, 1, 1, true, true},
+    {"incrbyfloat", 3, Kind::write, commands::incrbyfloat, 1, 1, 1, true},
     {"info", -1, Kind::server},
     {"keys", 2, Kind::read, commands::keys},
     {"mget", -2, Kind::read, commands::mget, 1, -1, 1},
@@ -686,23 +685,23 @@ inline constexpr CommandSpec command_table[] = {
     {"raft", -2, Kind::server},
     {"readonly", 1, Kind::server},
     {"readwrite", 1, Kind::server},
-    {"rename", 3, Kind::write, commands::rename<true>, 1, 2, 1, false, true},
-    {"renamenx", 3, Kind::write, commands::rename<false>, 1, 2, 1, false, true},
+    {"rename", 3, Kind::write, commands::rename<true>, 1, 2, 1},
+    {"renamenx", 3, Kind::write, commands::rename<false>, 1, 2, 1},
     {"reset", 1, Kind::server},
     {"scan", -2, Kind::read, commands::scan},
-    {"script", -2, Kind::script, nullptr, 0, 0, 0, false, true},
+    {"script", -2, Kind::script},
     {"select", 2, Kind::server},
     {"set", -3, Kind::write, commands::set, 1, 1, 1, true},
     {"setex", 4, Kind::write, commands::setex, 1, 1, 1, true},
     {"setnx", 3, Kind::write, commands::setnx, 1, 1, 1, true},
-    {"setrange", 4, Kind::write, commands::setrange, 1, 1, 1, true, true},
+    {"setrange", 4, Kind::write, commands::setrange, 1, 1, 1, true},
     {"strlen", 2, Kind::read, commands::strlen, 1, 1, 1},
     {"touch", -2, Kind::read, commands::exists, 1, -1, 1},
     {"ttl", 2, Kind::read, commands::ttl, 1, 1, 1},
     {"type", 2, Kind::read, commands::type, 1, 1, 1},
     {"unlink", -2, Kind::write, commands::del, 1, -1, 1},
     {"unwatch", 1, Kind::transaction},
-    {"watch", -2, Kind::transaction, nullptr, 1, -1, 1, false, true},
+    {"watch", -2, Kind::transaction, nullptr, 1, -1, 1},
 };
 static_assert(std::ranges::is_sorted(command_table, {}, &CommandSpec::name));
 

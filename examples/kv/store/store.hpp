@@ -265,8 +265,7 @@ class Store {
 
         explicit Copy(const Store& store) : store_(store) {
             Writer tail(tail_);
-            // Version 0.1.0a must be able to read the state as long as none of these is there.
-            // Safety: both 0.1.0a and 0.1.0b refuse a state that has a version.
+            // The format omits the identity, the tables and the version from the end while unused.
             bool has_version = store.cluster_version_ > first_version;
             bool has_tables = has_version || store.scripts_.was_used() || store.watched_.was_used();
             if (has_tables || !store.identity_.empty()) tail.bytes(store.identity_);

@@ -38,7 +38,6 @@ struct Surroundings {
     Logger logger() { return log.logger(); }
     Address address() const { return address_of(1); }
     std::optional<ReplicaId> leader() const { return known_leader; }
-    bool all_know_identities() const { return are_all_known; }
 
     std::optional<BootstrapMark> durable = {}, saved = durable;
     bool found_log = false;
@@ -48,7 +47,6 @@ struct Surroundings {
     std::vector<Peer> heard = {};
     RecordedLog log = {};
     std::optional<ReplicaId> known_leader = ReplicaId{1};
-    bool are_all_known = true;
 };
 
 struct Newcomer {
@@ -469,8 +467,6 @@ TEST_CASE("cluster_identity_is_proposed_only_by_a_leader_that_has_none") {
     const std::string drawn = proposed();
     CHECK(drawn.size() == identity_size);
     CHECK(proposed() != drawn);
-    around.are_all_known = false;
-    CHECK(proposed() == "nothing");
     around.said.mark = around.durable.emplace(BootstrapMark{5, "of the marks"});
     around.heard = {{{2}, std::nullopt}, with_log(3, "", true)};
     CHECK(proposed() == "of the marks");
