@@ -2,6 +2,7 @@
 // sends. It speaks the protocol of ../transport.hpp by itself, so that this is written down twice.
 #include <doctest/doctest.h>
 #include <openssl/hmac.h>
+#include <openssl/ssl.h>
 
 #include <random>
 
@@ -26,16 +27,24 @@ std::string big_endian(std::size_t number) {
     return bytes;
 }
 
+/// What a traitor says that its program can do.
+struct Claims {
+    bool introduces_itself = true;
+    std::uint64_t version_max = kv::latest_version;
+    bool starts_tls = true;
+};
+
 /// A connection to a replica's port for others, on which the handshake is over.
 class Traitor {
  public:
     Traitor(const Address& to, std::uint64_t from_id, std::uint64_t to_id,
             const std::string& secret, const std::string& address,
-            const std::string& cluster = "kv")
+            const std::string& cluster = "kv", const Claims& claims = {})
         : connection_(to) {
         kv::Reader challenge(receive_frame());
         std::string protocol(challenge.bytes()), acceptor_nonce(challenge.bytes());
-        const std::string dialer_nonce = std::string(32, 'n') + introduction_as(acceptor_nonce);
+        const std::string dialer_nonce =
+            std::string(32, 'n') + introduction_as(acceptor_nonce, claims);
         auto proof = [&](std::string_view of_whom) {
             std::string said;
             kv::Writer writer(said);
@@ -51,23 +60,30 @@ class Traitor {
         kv::Reader welcome(receive_frame());
         is_welcome_ = welcome.bytes() == proof("acceptor");
         refusal_ = welcome.bytes();
-        key_ = proof("key");
+        if (is_welcome_) start_tls(proof("key"));
     }
 
     bool is_welcome() const { return is_welcome_; }
     const std::string& refusal() const { return refusal_; }
 
-    /// A frame with a tag that is right.
-    void send(const std::string& bytes) {
-        std::string tag = hmac(key_ + std::to_string(sent_++), bytes).substr(0, 16);
-        send_raw(big_endian(bytes.size() + tag.size()) + bytes + tag);
+    void send(const std::string& frame) { send_raw(big_endian(frame.size()) + frame); }
+    /// Through TLS, but without a length before them.
+    void send_raw(const std::string& bytes) {
+        REQUIRE(SSL_write(tls_.get(), bytes.data(), static_cast<int>(bytes.size())) > 0);
+        BIO* written = SSL_get_wbio(tls_.get());
+        std::string encrypted(BIO_ctrl_pending(written), '\0');
+        BIO_read(written, encrypted.data(), static_cast<int>(encrypted.size()));
+        connection_.send(encrypted);
     }
-    void send_raw(const std::string& bytes) { connection_.send(bytes); }
+    void send_without_tls(const std::string& frame) {
+        connection_.send(big_endian(frame.size()) + frame);
+    }
     bool is_hung_up_on() { return connection_.closes_within(patience); }
 
  private:
     /// What a replica with a log says of itself: it is of the cluster that the other one names.
-    static std::string introduction_as(const std::string& nonce) {
+    static std::string introduction_as(const std::string& nonce, const Claims& claims) {
+        if (!claims.introduces_itself) return {};
         const std::string magic = "kv introduction ";
         REQUIRE(nonce.substr(32, magic.size()) == magic);
         kv::Reader said(std::string_view(nonce).substr(32 + magic.size()));
@@ -75,8 +91,32 @@ class Traitor {
         std::string own = magic;
         kv::Writer(own).number(0).bytes(said.bytes()).number(0).number(0).number(0).number(0);
         kv::Writer(own).number(0).number(0).number(0).number(0).bytes({}).number(0);
-        kv::Writer(own).number(kv::first_version).number(kv::latest_version);
+        kv::Writer(own)
+            .number(kv::first_version)
+            .number(claims.version_max)
+            .number(claims.starts_tls);
         return own;
+    }
+
+    /// TLS 1.3 with a pre-shared key that is derived from the handshake.
+    void start_tls(const std::string& key) {
+        key_ = hmac(key, "little_raft pre-shared key");
+        SSL_CTX* context = SSL_CTX_new(TLS_client_method());
+        tls_.reset(SSL_new(context));
+        SSL_CTX_free(context);
+        SSL_set_app_data(tls_.get(), &key_);
+        SSL_set_psk_client_callback(tls_.get(), offer_key);
+        SSL_set_ciphersuites(tls_.get(), "TLS_AES_128_GCM_SHA256");
+        SSL_set_fd(tls_.get(), connection_.descriptor());
+        REQUIRE(SSL_connect(tls_.get()) == 1);
+        // From here on, the connection sends what TLS writes, within its time limit.
+        SSL_set0_wbio(tls_.get(), BIO_new(BIO_s_mem()));
+    }
+    static unsigned offer_key(SSL* tls, const char*, char* name, unsigned name_room,
+                              unsigned char* out, unsigned room) {
+        OPENSSL_strlcpy(name, "traitor", name_room);
+        const auto* key = static_cast<const std::string*>(SSL_get_app_data(tls));
+        return static_cast<unsigned>(key->copy(reinterpret_cast<char*>(out), room));
     }
 
     std::string_view receive_frame() {
@@ -92,7 +132,7 @@ class Traitor {
     RawConnection connection_;
     std::string frame_, key_, refusal_;
     bool is_welcome_ = false;
-    std::uint64_t sent_ = 0;
+    std::unique_ptr<SSL, decltype(&SSL_free)> tls_{nullptr, SSL_free};
 };
 
 /// A message that is sound as bytes, with the numbers that are given: its kind, from, to, term and
@@ -150,7 +190,7 @@ std::vector<std::string> no_messages() {
             std::string(100'000, '\x92')};
 }
 
-/// Bytes that are no frame: lengths that are not meant, tags that are not right.
+/// Bytes that are no frame: lengths that are not meant, or that nothing valid follows.
 std::vector<std::string> no_frames() {
     return {big_endian(0xffffffff), big_endian(0x10000000) + "x", big_endian(3) + "abc",
             big_endian(20) + std::string(20, 'x')};
@@ -241,6 +281,11 @@ TEST_CASE("traitor") {  // Labels: no_tsan
     }
     {
         auto traitor = enter(cluster);
+        traitor->send_without_tls("ping");
+        CHECK_MESSAGE(traitor->is_hung_up_on(), "it is listened to without TLS");
+    }
+    {
+        auto traitor = enter(cluster);
         for (const std::string& bytes : absurd_messages()) traitor->send(bytes);
         // That it was taken in shows by the end that this has.
         traitor->send("x");
@@ -301,6 +346,24 @@ TEST_CASE("version_unknown") {
     CHECK_MESSAGE(
         log_says(cluster, victim, kv::needs_later_program("write 7.8", kv::latest_version + 1)),
         cluster.logs());
+}
+
+TEST_CASE("old_peers_are_refused") {
+    Cluster cluster({.replicas = 1});
+    cluster.wait_for_leader();
+    const std::string advice =
+        ", but version 3 is required. Upgrade it, or restart it without --cluster-version-max";
+    for (const auto& [claims, why] : std::vector<std::pair<Claims, std::string>>{
+             {{.introduces_itself = false}, "only up to 1" + advice},
+             {{.version_max = 2}, "only up to 2" + advice},
+             {{.starts_tls = false}, "does not start TLS"}}) {
+        Traitor old(cluster.peer_address(0), 2, 1, cluster.secret(), "127.0.0.1:7000", "kv",
+                    claims);
+        CHECK(!old.is_welcome());
+        CHECK_MESSAGE(old.refusal().find(why) != std::string::npos, old.refusal());
+        CHECK(old.is_hung_up_on());
+        CHECK_MESSAGE(log_says(cluster, 0, why), cluster.logs());
+    }
 }
 
 TEST_CASE("usurper") {

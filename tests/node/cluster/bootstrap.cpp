@@ -16,7 +16,7 @@ constexpr Duration listening_time = 1200ms;
 struct Surroundings {
     struct Peer {
         ReplicaId id;
-        std::optional<Introduction> said;
+        Introduction said;
     };
     static constexpr std::chrono::milliseconds backoff_max{1000};
 
@@ -77,7 +77,7 @@ struct Newcomer {
         around.heard.clear();
         for (const auto& [other, said] : others) {
             around.heard.push_back({{other}, said});
-            around.heard.back().said->answer = around.said.question;
+            around.heard.back().said.answer = around.said.question;
         }
         const bool takes_part = turn(listening_time);
         sync();
@@ -146,7 +146,7 @@ TEST_CASE("first_start_takes_each_step_only_after_the_one_before") {
 
     CHECK(!one.turn(1s));  // The answers are still those to the first question.
     const std::uint64_t second_question = around.said.question;
-    around.heard[0].said->answer = second_question;
+    around.heard[0].said.answer = second_question;
     CHECK(!one.turn());
     CHECK(around.saves == 0);
     one.hear_founders(Introduction::empty);
@@ -170,7 +170,7 @@ TEST_CASE("first_start_takes_each_step_only_after_the_one_before") {
     CHECK(around.said.mark.identity.empty());
 
     one.sync();
-    around.heard[1].said->mark.identity.clear();
+    around.heard[1].said.mark.identity.clear();
     CHECK(!one.turn());
     CHECK((around.said.mark == agreed));
     one.hear_founders(Introduction::marked, agreed.identity);
@@ -187,8 +187,8 @@ TEST_CASE("first_start_yields_another_identity_from_any_other_mark") {
     for (const Numbers& numbers : {Numbers{1, 2, 3}, {9, 2, 3}, {1, 9, 3}, {1, 2, 9}, {1, 3, 2}}) {
         Newcomer one(three_voters, {BootstrapMark{numbers[0]}});
         one.hear_founders(Introduction::marked);
-        one.around.heard[0].said->mark.number = numbers[1];
-        one.around.heard[1].said->mark.number = numbers[2];
+        one.around.heard[0].said.mark.number = numbers[1];
+        one.around.heard[1].said.mark.number = numbers[2];
         one.turn();
         CHECK(identities.insert(one.around.saved.value().identity).second);
     }
@@ -197,12 +197,12 @@ TEST_CASE("first_start_yields_another_identity_from_any_other_mark") {
 TEST_CASE("first_start_beside_a_mark_without_a_number_waits_until_no_mark_has_one") {
     Newcomer one(three_voters, {BootstrapMark{5}});
     one.hear_founders(Introduction::marked);
-    one.around.heard[0].said->mark = {};
+    one.around.heard[0].said.mark = {};
     CHECK(!one.turn());
     CHECK((one.around.saved == BootstrapMark{}));
     one.sync();
     CHECK(!one.turn());
-    one.around.heard[1].said->mark = {};
+    one.around.heard[1].said.mark = {};
     CHECK(one.turn());
 }
 
@@ -262,9 +262,9 @@ TEST_CASE("first_start_introduces_each_change_once") {
 TEST_CASE("first_start_stays_out_until_it_is_started_again") {
     Newcomer one(std::vector<Member>{});
     one.listen();
-    one.around.heard = {with_log(2, "theirs", /*counts_on_vote=*/false), {{3}, std::nullopt}};
+    one.around.heard = {with_log(2, "theirs", /*counts_on_vote=*/false)};
     CHECK(one.turn());
-    one.around.heard[0].said->you_vote = true;
+    one.around.heard[0].said.you_vote = true;
     CHECK(!(one.turn() || one.turn()));
     one.around.heard.clear();
     CHECK(!one.turn(1h));
@@ -290,7 +290,7 @@ TEST_CASE("first_start_judges_no_log_while_its_mark_is_not_durable") {
 }
 
 TEST_CASE("first_start_with_a_mark_is_lost_only_by_a_witness_that_can_tell") {
-    const Surroundings::Peer cannot_tell = with_log(2, "", true), of_first_version{{3}, {}};
+    const Surroundings::Peer cannot_tell = with_log(2, "", true);
     const Surroundings::Peer without_log{{3}, Introduction{Introduction::lost, "other"}};
     const struct {
         std::vector<Member> members;
@@ -298,7 +298,6 @@ TEST_CASE("first_start_with_a_mark_is_lost_only_by_a_witness_that_can_tell") {
         std::vector<Surroundings::Peer> peers;
         bool is_lost;
     } cases[] = {{three_voters, {5, "ours"}, {cannot_tell, without_log}, false},
-                 {three_voters, {5, "ours"}, {cannot_tell, of_first_version}, true},
                  {three_voters, {5, "ours"}, {cannot_tell, with_log(3, "other", false)}, true},
                  {{voter(1)}, {}, {with_log(2, "other", true)}, true},
                  {{voter(1), voter(2)}, {}, {with_log(3, "other", true)}, false}};
@@ -325,7 +324,7 @@ TEST_CASE("first_start_advises_commands_with_an_id_that_nobody_had") {
                   {with_log(2, "", true, 6), with_log(3, "", true, 8), with_log(4, "", true, 7)},
                   commands(3, 8, true)},
                  {three_voters, {with_log(2, "", false, 6)}, commands(2, 6, false)},
-                 {three_voters, {{{2}, std::nullopt}}, commands(2, 4, true)},
+                 {three_voters, {with_log(2, "", true)}, commands(2, 4, true)},
                  {{voter(5), voter(1)}, {with_log(2, "", true, 3)}, commands(2, 6, true)},
                  {{}, {with_log(7, "", true)}, commands(7, 2, true)}};
     for (const auto& each : cases) {
@@ -333,7 +332,6 @@ TEST_CASE("first_start_advises_commands_with_an_id_that_nobody_had") {
         one.around.heard = each.peers;
         one.turn();
         CHECK(one.commands() == each.expected);
-        CHECK(one.around.log.count("cannot report whether") == (each.peers[0].said ? 0 : 1));
     }
 }
 
@@ -349,10 +347,10 @@ TEST_CASE("first_start_says_for_whom_it_waits_when_that_changes") {
     CHECK(new_line(listening_time) == "waiting for members 2, 3");
     CHECK(new_line(1h) == "");
     one.hear_founders(Introduction::empty);
-    one.around.heard[0].said->founders = 1;
+    one.around.heard[0].said.founders = 1;
     CHECK(new_line() == "waiting for members 2 (started with a different member list)");
     one.hear_founders(Introduction::empty);
-    one.around.heard[1].said->disk = Introduction::lost;
+    one.around.heard[1].said.disk = Introduction::lost;
     CHECK(new_line() == "waiting for members 3");
     one.hear_founders(Introduction::empty);
     CHECK(new_line() == "");
@@ -468,7 +466,7 @@ TEST_CASE("cluster_identity_is_proposed_only_by_a_leader_that_has_none") {
     CHECK(drawn.size() == identity_size);
     CHECK(proposed() != drawn);
     around.said.mark = around.durable.emplace(BootstrapMark{5, "of the marks"});
-    around.heard = {{{2}, std::nullopt}, with_log(3, "", true)};
+    around.heard = {with_log(3, "", true)};
     CHECK(proposed() == "of the marks");
     around.heard.push_back(with_log(4, "of the others", true));
     CHECK(proposed() == "of the others");

@@ -41,7 +41,7 @@ struct Transport {
     struct Peer {
         ReplicaId id;
         little_raft::node::Address address;
-        std::optional<Introduction> said;
+        Introduction said;
     };
     static constexpr std::chrono::milliseconds backoff_max{1000};
 
@@ -63,7 +63,7 @@ struct Transport {
     std::vector<Peer> peers() const {
         std::vector<Peer> found;
         for (std::size_t i = 0; i < count; ++i)
-            if (heard[i]) found.push_back({ReplicaId{i + 1}, {}, heard[i]});
+            if (heard[i]) found.push_back({ReplicaId{i + 1}, {}, *heard[i]});
         return found;
     }
     little_raft::node::detail::Logger logger() const { return {}; }

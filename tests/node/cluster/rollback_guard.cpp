@@ -14,7 +14,7 @@ constexpr Acknowledgement entry_20_of_term_5{{5}, {20}, {17}};
 struct Guarded {
     struct Peer {
         ReplicaId id;
-        std::optional<Introduction> said;
+        Introduction said;
     };
 
     explicit Guarded(std::optional<Acknowledgement> found = {})
@@ -217,7 +217,7 @@ TEST_CASE("reminder_in_the_directory_is_announced_before_the_replica_listens") {
 
 TEST_CASE("reminder_is_followed_once_by_commands_for_a_replica_with_a_log") {
     Guarded replica(entry_20_of_term_5);
-    replica.heard = {{{2}, std::nullopt}, {{3}, Introduction{Introduction::lost}}};
+    replica.heard = {{{3}, Introduction{Introduction::lost}}};
     replica.guard.advance();
     CHECK(replica.witnesses == "");
     for (const std::uint64_t id : {4u, 5u}) replica.heard.push_back({{id}, Introduction{}});

@@ -24,7 +24,7 @@ struct FirstEndpoint {
     Endpoint<Address, ScriptedNetwork> endpoint{io, transport_tests::options_of_first(log, {})};
 };
 
-/// Of the earliest version, of a new replica, and of a member of a cluster.
+/// Of a peer without an introduction, of a new replica, and of a member of a cluster.
 inline Seeds nonce_seeds() {
     const transport_tests::NetworkScript script;
     Introduction member;
@@ -103,6 +103,8 @@ inline bool send_hello(std::string hello, bool knows_secret, bool is_established
     EXPECT(count_refusals(first.endpoint.counters) == (is_admitted || asks_to_join ? 0 : 1));
     if (is_admitted || asks_to_join) EXPECT(knows_secret && said.cluster == "node");
     if (is_admitted) EXPECT(said.to == 1 && said.from != 1 && said.from != removed_id);
+    if (is_admitted || asks_to_join)
+        EXPECT(Introduction::parse_nonce(said.dialer_nonce).has_value());
     if (asks_to_join) EXPECT(said.to == 0 && said.from != 0 && said.from != removed_id);
     listener.stop();
     first.script.run();

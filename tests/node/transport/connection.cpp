@@ -1,4 +1,4 @@
-// One connection that carries frames: when it writes, how it ends, its pings, tags and limits.
+// One connection that carries frames: when it writes, how it ends, its pings and limits.
 #include "little_raft/node/transport/connection.hpp"
 
 #include "tests/node/fixtures/scripted_network.hpp"
@@ -24,7 +24,7 @@ struct OneConnection {
             [this](std::string_view frame) {
                 taken.emplace_back(frame);
                 if (frame == "close") channel->close();
-                if (frame.starts_with("hello")) channel->authenticated("key", 100, starts_tls);
+                if (frame.starts_with("hello")) channel->authenticated("key", 100);
                 return frame != "bad";
             },
             [this](std::string_view complaint) { endings.emplace_back(complaint); });
@@ -46,7 +46,6 @@ struct OneConnection {
     ScriptedNetwork::Tls tls;
     std::shared_ptr<Connection<ScriptedNetwork>> channel;
     FarEnd& end = script.ends.back();
-    bool starts_tls = false;
     Texts taken, endings;
 };
 
@@ -204,33 +203,9 @@ TEST_CASE("connection_counts_pings_until_a_pong") {
     CHECK(one.channel->ping() == 1);
 }
 
-TEST_CASE("connection_without_tls_takes_only_the_next_tagged_frame") {
-    for (const std::string_view fault : {"repeated", "left out", "changed", "key", "no tag"}) {
-        INFO(fault);
-        OneConnection one(/*has_tls=*/false);
-        one.start_and_authenticate();
-        one.end.use_tags("key");
-        one.write("out");
-        CHECK(one.end.take() == Texts{"out"});
-        const std::string first = one.end.framed("first");
-        one.end.send_bytes(first);
-        one.end.send("");
-
-        if (fault == "left out") one.end.framed("lost");
-        if (fault == "key") one.end.use_tags("another key");
-        if (fault == "no tag") one.end.use_tags("");
-        std::string next = fault == "repeated" ? first : one.end.framed("next");
-        if (fault == "changed") next[frames::length_size] = 't';
-        one.end.send_bytes(next);
-        CHECK(one.taken == Texts{"first", ""});
-        CHECK(!one.channel->is_open());
-    }
-}
-
 TEST_CASE("connection_writes_nothing_until_tls_has_started") {
     for (const bool dialled : {false, true}) {
         OneConnection one(/*has_tls=*/false);
-        one.starts_tls = true;
         one.start(dialled);
         one.end.delays_start = true;
         one.end.send("hello");
@@ -250,7 +225,7 @@ TEST_CASE("connection_writes_nothing_until_tls_has_started") {
 TEST_CASE("connection_starts_tls_neither_twice_nor_during_a_write") {
     for (const bool has_tls : {false, true}) {
         OneConnection one(has_tls);
-        one.starts_tls = one.end.delays_writes = true;
+        one.end.delays_writes = true;
         one.start();
         one.write("under way");
         one.end.send("hello");

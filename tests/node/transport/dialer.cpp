@@ -32,12 +32,12 @@ struct Dialling : OwnEndpoint {
         script.run();
         return script.ends.back();
     }
-    AcceptedDial challenge(const std::optional<Introduction>& said = Introduction{}) {
+    AcceptedDial challenge(const Introduction& said = {}) {
         AcceptedDial dial{end()};
         dial.challenge(said);
         return dial;
     }
-    FarEnd& welcome(const std::optional<Introduction>& said = Introduction{}) {
+    FarEnd& welcome(const Introduction& said = {}) {
         challenge(said).welcome();
         REQUIRE(dialer->is_welcomed());
         return end();
@@ -107,10 +107,9 @@ TEST_CASE("dialer_says_nothing_after_a_wrong_challenge") {
         {two_fields(usual_protocol, ""), "was closed"},
         {two_fields(usual_protocol, "nonce") + "x", "was closed"},
         {two_fields(usual_protocol, std::string(handshake_frame_max, 'n')), "was closed"},
-        {two_fields(usual_protocol, std::string(32, 'n') + Introduction{}.text()), "too old"}};
+        {two_fields(usual_protocol, std::string(32, 'n')), "does not introduce itself"}};
     for (const auto& [challenge, complaint] : challenges) {
         Dialling one;
-        one.endpoint.introduction.version_min = contains(complaint, "too old") ? 2 : 1;
         FarEnd& end = one.end();
         end.answer();
         end.send(challenge);
@@ -340,27 +339,6 @@ TEST_CASE("dialer_dials_again_if_the_connection_ends_as_a_ping_is_due") {
     CHECK(one.await_dial() == shortest_pause);
 }
 
-TEST_CASE("dialer_uses_nothing_that_the_earliest_version_lacks") {
-    Dialling one;
-    one.welcome();
-    CHECK(one.dialer->knows_introductions());
-    CHECK(one.dialer->takes_parts());
-    one.end().hang_up();
-    one.await_dial();
-    FarEnd& end = one.welcome(std::nullopt);
-    CHECK(!one.dialer->knows_introductions());
-    CHECK(!one.dialer->takes_parts());
-    one.endpoint.introduction.next_id = 9;
-    one.dialer->tell();
-    one.dialer->channel().flush();
-    one.script.pass(1min);
-    CHECK(end.take().empty());
-    CHECK(!end.is_closed);
-    end.send("it never sends anything");
-    CHECK(end.is_closed);
-    CHECK(one.taken.empty());
-}
-
 TEST_CASE("dialer_tells_each_change_of_its_introduction_once") {
     Dialling one;
     Introduction& own = one.endpoint.introduction;
@@ -419,22 +397,36 @@ TEST_CASE("dialer_backs_off_when_it_hears_of_a_twin") {
     CHECK(one.log.count("proved nothing") == 0);
 }
 
-TEST_CASE("dialer_goes_on_with_tls_only_if_both_sides_can") {
-    for (const bool own_can : {false, true})
-        for (const bool other_can : {false, true}) {
-            Dialling one([&](TransportOptions<>& options) {
-                options.unencrypted = true;
-                options.starts_tls = own_can;
-            });
-            AcceptedDial dial = one.challenge(Introduction{.starts_tls = other_can});
-            CHECK(!dial.end.has_tls);
-            dial.welcome();
-            const std::string key = dial.said.proof(shared_secret, "key");
-            CHECK(dial.end.tls_key == (own_can && other_can ? key : ""));
-            if (dial.end.tls_key.empty()) dial.end.use_tags(key);
-            CHECK(dial.end.take() == Texts{"ping"});
-            CHECK(one.log.count("not encrypted") == (own_can && !other_can ? 1 : 0));
-        }
+TEST_CASE("dialer_starts_tls_after_a_plaintext_handshake") {
+    Dialling one([](TransportOptions<>& options) { options.plaintext_handshake = true; });
+    AcceptedDial dial = one.challenge({.starts_tls = true});
+    CHECK(!dial.end.has_tls);
+    CHECK(Introduction::parse_nonce(dial.said.dialer_nonce).value().starts_tls);
+    dial.end.delays_start = true;
+    dial.welcome();
+    CHECK(dial.end.tls_key == dial.said.proof(shared_secret, "key"));
+    CHECK(dial.end.take().empty());
+    dial.end.finish(dial.end.on_started);
+    CHECK(dial.end.take() == Texts{"ping"});
+}
+
+TEST_CASE("dialer_refuses_an_old_replica_and_says_what_to_do") {
+    const std::string advice =
+        ", but version 3 is required. Upgrade it, or restart it without --cluster-version-max";
+    const std::pair<std::optional<Introduction>, std::string> cases[] = {
+        {std::nullopt, "only up to 1" + advice},
+        {Introduction{.version_max = 2, .starts_tls = true}, "only up to 2" + advice},
+        {Introduction{.version_max = 3}, "does not start TLS"}};
+    for (const auto& [said, complaint] : cases) {
+        Dialling one([](TransportOptions<>& options) { options.plaintext_handshake = true; });
+        one.endpoint.introduction.version_min = 3;
+        FarEnd& end = one.end();
+        end.answer();
+        end.send(two_fields(usual_protocol, nonce_with(said)));
+        CHECK(end.is_closed);
+        CHECK(end.take().empty());
+        CHECK(one.log.count(complaint) == 1);
+    }
 }
 
 TEST_CASE("dialer_leaves_nothing_behind_when_it_stops") {

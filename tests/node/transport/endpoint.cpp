@@ -19,16 +19,15 @@ TEST_CASE("handshake_has_time_for_four_round_trips") {
         CHECK((handshake_timeout_for(election) == handshake));
 }
 
-TEST_CASE("endpoint_has_tls_unless_it_is_told_otherwise_and_has_no_certificate") {
-    for (const bool unencrypted : {false, true})
+TEST_CASE("endpoint_begins_with_tls_unless_it_is_told_otherwise_and_has_no_certificate") {
+    for (const bool plaintext_handshake : {false, true})
         for (const std::string ca : {"", "ca.pem"}) {
             OwnEndpoint one([&](TransportOptions<>& options) {
-                options.unencrypted = unencrypted;
+                options.plaintext_handshake = plaintext_handshake;
                 options.tls_ca = ca;
-                options.starts_tls = true;
             });
-            const bool is_plain = unencrypted && ca.empty();
-            CHECK(one.endpoint.options.tls() == !is_plain);
+            const bool is_plain = plaintext_handshake && ca.empty();
+            CHECK(one.endpoint.options.begins_with_tls() == !is_plain);
             CHECK(one.endpoint.introduction.starts_tls == is_plain);
         }
 }
@@ -36,9 +35,19 @@ TEST_CASE("endpoint_has_tls_unless_it_is_told_otherwise_and_has_no_certificate")
 TEST_CASE("endpoint_refuses_versions_that_are_too_old") {
     const Introduction own{.version_min = 3, .version_max = 5};
     CHECK(refusal(own, Introduction{.version_max = 3}) == "");
-    CHECK(contains(refusal(own, Introduction{.version_max = 2}), "too old"));
-    CHECK(refusal({}, std::nullopt) == "");
-    CHECK(contains(refusal({.identity = our_identity}, std::nullopt), "too old"));
+    const std::string why = refusal(own, Introduction{.version_max = 2});
+    for (const char* fact : {"too old", "only up to 2", "version 3 is required", "Upgrade it",
+                             "restart it without --cluster-version-max"})
+        CHECK(contains(why, fact));
+    CHECK(printable(why) == why);  // The other side logs all of it.
+    CHECK(contains(refusal(own, std::nullopt), "only up to 1, but version 3 is required"));
+    CHECK(contains(refusal({}, std::nullopt), "does not introduce itself"));
+}
+
+TEST_CASE("endpoint_alone_announces_the_first_cluster_version") {
+    OwnEndpoint one;
+    CHECK(one.endpoint.introduction.version_min == 1);
+    CHECK(one.endpoint.introduction.version_max == 1);
 }
 
 TEST_CASE("endpoint_refuses_another_identity_unless_both_began_together") {

@@ -13,11 +13,7 @@ using Texts = std::vector<std::string>;
 
 /// A writer, and a reader that gets its bytes in pieces of random sizes.
 struct Link {
-    explicit Link(const std::string& key = "", std::uint64_t seed = 1) : random(seed) {
-        reader.set_frame_max(8 << 20);
-        writer.set_key(key);
-        reader.set_key(key);
-    }
+    explicit Link(std::uint64_t seed = 1) : random(seed) { reader.set_frame_max(8 << 20); }
 
     std::string take_all() {
         std::string all;
@@ -53,7 +49,7 @@ void add_later(FrameWriter& writer, std::size_t size, int& calls) {
 
 TEST_CASE("frames_arrive_whole_and_in_order") {
     for (std::uint64_t seed = 0; seed < 20; ++seed) {
-        Link link(seed % 2 == 0 ? "" : "key", seed);
+        Link link(seed);
         Texts sent;
         const std::size_t sizes[] = {
             1,      70'000, part_max - 1, part_max, part_max + 1, 2 * part_max, 2 * part_max + 1,
@@ -122,28 +118,25 @@ TEST_CASE("frames_go_on_after_a_large_frame_that_was_not_cut_into_parts") {
 }
 
 TEST_CASE("frames_that_wait_are_encoded_only_in_their_turn") {
-    for (const std::string key : {"", "key"}) {
-        FrameWriter writer;
-        writer.set_key(key);
-        int calls = 0;
-        add_later(writer, part_max, calls);
-        CHECK(!writer.has_large());
-        add_later(writer, part_max + 1, calls);
-        add_later(writer, part_max, calls);
-        CHECK(writer.has_large());
-        CHECK(writer.queued() == 3 * part_max + 1);
-        CHECK(calls == 0);
-        CHECK(writer.take().size() == 4 + part_max + (key.empty() ? 0 : tag_size));
-        CHECK(calls == 1);
-        CHECK(writer.take().size() < part_max + 100);
-        CHECK(calls == 2);
-        CHECK(writer.has_large());
-        writer.take();
-        CHECK(calls == 3);
-        CHECK(!writer.has_large());
-        CHECK(writer.take().empty());
-        CHECK(writer.queued() == 0);
-    }
+    FrameWriter writer;
+    int calls = 0;
+    add_later(writer, part_max, calls);
+    CHECK(!writer.has_large());
+    add_later(writer, part_max + 1, calls);
+    add_later(writer, part_max, calls);
+    CHECK(writer.has_large());
+    CHECK(writer.queued() == 3 * part_max + 1);
+    CHECK(calls == 0);
+    CHECK(writer.take().size() == 4 + part_max);
+    CHECK(calls == 1);
+    CHECK(writer.take().size() < part_max + 100);
+    CHECK(calls == 2);
+    CHECK(writer.has_large());
+    writer.take();
+    CHECK(calls == 3);
+    CHECK(!writer.has_large());
+    CHECK(writer.take().empty());
+    CHECK(writer.queued() == 0);
 }
 
 TEST_CASE("frames_take_turns_with_the_parts_of_a_large_one") {
@@ -174,14 +167,12 @@ TEST_CASE("frames_get_memory_for_what_arrives_and_not_for_what_they_claim") {
     }
 }
 
-TEST_CASE("frames_of_whole_parts_arrive_with_and_without_tags") {
-    for (const std::string key : {"", "key"}) {
-        Link link(key);
-        int calls = 0;
-        add_later(link.writer, 2 * part_max, calls);
-        const std::string bytes = link.take_all();
-        CHECK(bytes.size() == 2 * (part_head_size + part_max + (key.empty() ? 0 : tag_size)));
-        REQUIRE(link.feed(bytes));
-        CHECK((link.arrived == Texts{std::string(2 * part_max, 'x')}));
-    }
+TEST_CASE("frames_of_whole_parts_arrive") {
+    Link link;
+    int calls = 0;
+    add_later(link.writer, 2 * part_max, calls);
+    const std::string bytes = link.take_all();
+    CHECK(bytes.size() == 2 * (part_head_size + part_max));
+    REQUIRE(link.feed(bytes));
+    CHECK((link.arrived == Texts{std::string(2 * part_max, 'x')}));
 }

@@ -124,9 +124,6 @@ TEST_CASE("handshake_proof_covers_all_that_was_said") {
     Writer(said).bytes("role").bytes("cluster").number(1).number(2).bytes("address");
     Writer(said).bytes("first nonce").bytes("second nonce");
     CHECK(usual.proof("secret", "role") == hmac("secret", said));
-    // These are formats on the wire, too.
+    // This is a format on the wire, too.
     CHECK(refusal_of_removed(7) == "replica 7 was removed");
-    frames::Tags tags{"key"};
-    for (const char* key : {"key0", "key1"})
-        CHECK(tags.next("content") == hmac(key, "content").substr(0, 16));
 }

@@ -23,7 +23,7 @@ struct Listening : OwnEndpoint {
         script.run();
     }
 
-    FarEnd& admit(std::uint64_t id, const std::optional<Introduction>& said = Introduction{}) {
+    FarEnd& admit(std::uint64_t id, const Introduction& said = {}) {
         IncomingDial dial(id, said);
         REQUIRE(dial.greet() == "welcome");
         return dial.end;
@@ -81,7 +81,7 @@ TEST_CASE("listener_knows_a_dialer_from_its_proof_until_its_end") {
     REQUIRE(one.listener.find({2}));
     CHECK(!one.listener.find({3}));
     CHECK(one.listener.find({2})->address.text() == "elsewhere:5");
-    CHECK(one.listener.find({2})->said.value().next_id == 9);
+    CHECK(one.listener.find({2})->said.next_id == 9);
 
     one.script.pass(1min);
     const std::string large(2 * handshake_frame_max, 'x');
@@ -205,14 +205,31 @@ TEST_CASE("listener_answers_in_the_secret_that_the_dialer_has_used") {
     for (const std::string& secret : {shared_secret, std::string("second")}) {
         Listening one([](TransportOptions<>& options) {
             options.also_secret = "second";
-            options.unencrypted = true;
+            options.plaintext_handshake = true;
         });
         CHECK(IncomingDial(2).greet("third") == "the secret is wrong");
-        IncomingDial dial(2);
+        IncomingDial dial(2, Introduction{.starts_tls = true});
         CHECK(dial.greet(secret) == "welcome");
-        dial.end.use_tags(dial.said.proof(secret, "key"));
-        dial.end.send("tagged");
-        CHECK(one.calls == Texts{"2 admitted", "2 tagged"});
+        CHECK(dial.end.tls_key == dial.said.proof(secret, "key"));
+        dial.end.send("private");
+        CHECK(one.calls == Texts{"2 admitted", "2 private"});
+    }
+}
+
+TEST_CASE("listener_refuses_an_old_replica_and_says_what_to_do") {
+    const std::string advice =
+        ", but version 3 is required. Upgrade it, or restart it without --cluster-version-max";
+    const std::pair<std::optional<Introduction>, std::string> cases[] = {
+        {std::nullopt, "only up to 1" + advice},
+        {Introduction{.version_max = 2, .starts_tls = true}, "only up to 2" + advice},
+        {Introduction{.version_max = 3}, "does not start TLS"}};
+    for (const auto& [said, why] : cases) {
+        Listening one([](TransportOptions<>& options) { options.plaintext_handshake = true; });
+        one.endpoint.introduction.version_min = 3;
+        CHECK(contains(IncomingDial(2, said).greet(), why));
+        CHECK(one.log.count(why) == 1);
+        CHECK(one.endpoint.counters.refused_cluster == 1);
+        CHECK(one.calls.empty());
     }
 }
 
@@ -272,13 +289,11 @@ TEST_CASE("listener_hangs_up_only_on_those_of_other_clusters") {
     Listening one;
     const FarEnd& ours = one.admit(2, Introduction{.identity = our_identity});
     const FarEnd& theirs = one.admit(3, Introduction{.identity = their_identity});
-    const FarEnd& earliest_version = one.admit(5, std::nullopt);
     const FarEnd& undecided = one.admit(6);
     const IncomingDial greeting(7);
     one.endpoint.introduction.identity = our_identity;
     one.listener.hang_up_on_other_clusters();
     CHECK(theirs.is_closed);
-    CHECK(earliest_version.is_closed);
     CHECK(!ours.is_closed);
     CHECK(!undecided.is_closed);
     CHECK(!greeting.end.is_closed);

@@ -180,7 +180,7 @@ TEST_CASE("transport_keeps_its_own_part_of_the_introduction") {
     FirstReplica one([](TransportOptions<>& options) {
         options.cluster_version_max = 4;
         options.abilities = 6;
-        options.unencrypted = options.starts_tls = true;
+        options.plaintext_handshake = true;
     });
     one.transport.require_cluster_version(3);
     one.transport.announce({.priority = 7});
@@ -251,7 +251,6 @@ TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
     };
     const IncomingDial unproven(2);
     CHECK(one.transport.peers().empty());
-    one.incoming(2, std::nullopt);
     CHECK(known() == "false 1 0 false");
     FarEnd& in = one.incoming(2, Introduction{.disk = Introduction::empty, .version_max = 3});
     CHECK(known() == "true 3 0 false");
@@ -261,10 +260,10 @@ TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
                          .placement = PlacementNotice{.priority = 7}}
                 .text());
     CHECK(known() == "true 4 7 true");
-    CHECK(one.transport.peers().at(0).said.value().version_max == 4);
+    CHECK(one.transport.peers().at(0).said.version_max == 4);
     in.hang_up();
     CHECK(known() == "false 1 0 false");
-    CHECK(notices == Texts{"2:0", "2:0", "2:7"});
+    CHECK(notices == Texts{"2:0", "2:7"});
     CHECK(reminders == 5);
 }
 
@@ -290,21 +289,6 @@ TEST_CASE("transport_sends_nothing_more_to_a_version_that_has_become_too_old") {
     one.transport.require_cluster_version(3);
     CHECK(second.is_closed);
     CHECK(!third.is_closed);
-}
-
-TEST_CASE("transport_knows_whether_all_members_know_of_identities") {
-    FirstReplica one;
-    one.outgoing(2);
-    one.incoming(9);
-    CHECK(!one.transport.all_know_identities());
-    one.outgoing(3, std::nullopt);
-    CHECK(!one.transport.all_know_identities());
-    one.dial_to(3).hang_up();
-    one.script.pass(50ms);
-    one.outgoing(3);
-    CHECK(one.transport.all_know_identities());
-    one.dial_to(3).hang_up();
-    CHECK(!one.transport.all_know_identities());
 }
 
 TEST_CASE("transport_remembers_a_lost_disk_until_that_replica_says_otherwise") {
@@ -466,15 +450,6 @@ TEST_CASE("transport_sends_a_bare_heartbeat_ahead_of_large_entries") {
            Texts{frame_of(fits), frame_of(vote), frame_of(vote), frame_of(small)}));
 }
 
-TEST_CASE("transport_sends_no_entries_in_parts_to_the_earliest_version") {
-    FirstReplica one;
-    FarEnd& second = one.outgoing(2, std::nullopt);
-    const WireMessage large = to_second(entries_of({part_max + 1}));
-    one.transport.send_message({2}, large);
-    one.transport.flush();
-    CHECK((second.written.substr(frames::length_size) == frame_of(large)));
-}
-
 TEST_CASE("transport_sends_back_only_plain_acknowledgements") {
     FirstReplica one;
     FarEnd& out = one.outgoing(2);
@@ -485,7 +460,7 @@ TEST_CASE("transport_sends_back_only_plain_acknowledgements") {
         return std::string(is_usual ? "usual" : "") + (in && in->take() == expected ? "back" : "");
     };
     CHECK(way_of(acknowledged(1), nullptr) == "usual");
-    CHECK(way_of(acknowledged(1), &one.incoming(2, std::nullopt)) == "usual");
+    CHECK(way_of(acknowledged(1), &one.incoming(2)) == "usual");
     FarEnd& in = one.incoming(2, present);
     AppendEntriesResponse question = acknowledged(1);
     question.read = Time{} + 1s;
@@ -521,8 +496,6 @@ TEST_CASE("transport_takes_an_acknowledgement_only_while_its_process_is_let_in")
     };
     CHECK(!is_taken());
     one.incoming(3, present);
-    CHECK(!is_taken());
-    one.incoming(2, std::nullopt);
     CHECK(!is_taken());
     one.incoming(2, Introduction{.process = 21});
     CHECK(!is_taken());

@@ -53,7 +53,7 @@ struct Authorities {
         return authority == &ours ? "ours" : "theirs";
     }
     std::string describe(const Credentials& has) const {
-        return fmt::format("secrets '{}' and '{}', issuer {}, trusts {}, unencrypted {}",
+        return fmt::format("secrets '{}' and '{}', issuer {}, trusts {}, plaintext handshake {}",
                            has.secret, has.also_secret, name_of(has.issuer), name_of(has.trusted),
                            has.begins_unencrypted);
     }
@@ -85,7 +85,7 @@ struct Side {
         };
         node::TransportOptions<> options =
             node::detail::transport_options(of_node, {own_address(id)});
-        options.unencrypted = options.starts_tls = has.begins_unencrypted;
+        options.plaintext_handshake = has.begins_unencrypted;
         options.handshake_timeout = 1h;  // So a slow machine causes no refusal.
         return options;
     }
@@ -138,7 +138,8 @@ class Credulous {
     }
 
     void dial(asio::ip::tcp::socket socket) {
-        said_.dialer_nonce = node::detail::Introduction{}.nonce();
+        said_.dialer_nonce =
+            node::detail::Introduction{.starts_tls = has_.begins_unencrypted}.nonce();
         start(std::move(socket), true, [this](node::detail::Reader& in) {
             if (!said_.acceptor_nonce.empty()) return void(is_welcomed |= !in.bytes().empty());
             in.bytes();
@@ -152,7 +153,8 @@ class Credulous {
     }
 
     void accept(asio::ip::tcp::socket socket) {
-        said_.acceptor_nonce = node::detail::Introduction{}.nonce();
+        said_.acceptor_nonce =
+            node::detail::Introduction{.starts_tls = has_.begins_unencrypted}.nonce();
         start(std::move(socket), false, [this](node::detail::Reader& in) {
             if (!said_.dialer_nonce.empty()) return;
             said_ = {std::string(in.bytes()), in.number(),          in.number(),

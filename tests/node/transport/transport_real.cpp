@@ -192,7 +192,7 @@ TEST_CASE("acknowledgements_reach_earlier_versions_in_the_usual_way") {
         hello.takes_acknowledgements = false;
         hello.abilities = UINT64_MAX;  // All of these bits belong to the program.
     });
-    CHECK(pair.listener.find({2})->said->abilities == 0);
+    CHECK(pair.listener.find({2})->said.abilities == 0);
     pair.respond(acknowledgement(1));
     CHECK((pair.on_accepted == std::vector<Index>{{1}}));
 }
@@ -237,23 +237,20 @@ TEST_CASE("a_deadline_is_never_early") {
     CHECK((deadline_after(Duration::max()) == never));
 }
 
-TEST_CASE("transport_starts_tls_if_both_can") {
-    for (const bool second_can : {true, false}) {
-        Pair pair([&](node::TransportOptions<>& options) {
-            options.unencrypted = true;
-            options.starts_tls = options.id.value == 1 || second_can;
-            options.also_secret = "the other secret of the tests";
-            if (options.id.value == 1) std::swap(options.secret, options.also_secret);
-        });
-        const std::string note(600'000, 'x');
-        int arrived = 0;
-        pair.one.on_note =
-            pair.two.on_note = [&](ReplicaId, std::string_view bytes) { arrived += bytes == note; };
-        pair.one.send_note({2}, note);
-        pair.two.send_note({1}, note);
-        pair.run_until([&] { return arrived == 2; });
-        CHECK(pair.one.counters().connects + pair.two.counters().connects == 2);
-    }
+TEST_CASE("transport_starts_tls_after_a_plaintext_handshake") {
+    Pair pair([&](node::TransportOptions<>& options) {
+        options.plaintext_handshake = true;
+        options.also_secret = "the other secret of the tests";
+        if (options.id.value == 1) std::swap(options.secret, options.also_secret);
+    });
+    const std::string note(600'000, 'x');
+    int arrived = 0;
+    pair.one.on_note =
+        pair.two.on_note = [&](ReplicaId, std::string_view bytes) { arrived += bytes == note; };
+    pair.one.send_note({2}, note);
+    pair.two.send_note({1}, note);
+    pair.run_until([&] { return arrived == 2; });
+    CHECK(pair.one.counters().connects + pair.two.counters().connects == 2);
 }
 
 TEST_CASE("channel_takes_no_plain_text_after_the_handshake") {
@@ -272,7 +269,7 @@ TEST_CASE("channel_takes_no_plain_text_after_the_handshake") {
             false, 100,
             [&](std::string_view frame) {
                 frames += frame;
-                channel->authenticated("a key", 100, true);
+                channel->authenticated("a key", 100);
                 return true;
             },
             [](std::string_view) {});
@@ -288,6 +285,7 @@ TEST_CASE("secret_beyond_loopback") {
     CHECK_THROWS_AS(node::detail::transport_options({}, named), std::invalid_argument);
     CHECK_THROWS_AS(node::detail::transport_options({.bind = "::"}, {"[::1]:1"}),
                     std::invalid_argument);
-    CHECK(node::detail::transport_options({.secret = "sixteen bytes or more"}, named).tls());
+    CHECK(node::detail::transport_options({.secret = "sixteen bytes or more"}, named)
+              .begins_with_tls());
     CHECK(node::detail::transport_options({}, {"[::1]:1"}).bind == "::1");
 }

@@ -20,7 +20,7 @@ std::optional<std::string> identity_to_propose(ReplicaId id, const auto& transpo
                                                const auto& storage) {
     if (!storage.identity().empty() || transport.leader() != id) return std::nullopt;
     for (const auto& peer : transport.peers())
-        if (peer.said && !peer.said->identity.empty()) return peer.said->identity;
+        if (!peer.said.identity.empty()) return peer.said.identity;
     if (const std::string& marked = transport.introduction().mark.identity; !marked.empty())
         return marked;
     return Host::random_bytes(identity_size);

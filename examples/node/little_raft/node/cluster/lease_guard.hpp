@@ -86,7 +86,7 @@ class LeaseGuard {
 
     /// Records promises, and returns whether the message may reach the Replica. An abstaining
     /// replica gets no responses to its PreVotes, so it never campaigns.
-    bool screen(const Message& message, const std::optional<Introduction>& sender) {
+    bool screen(const Message& message, const Introduction& sender) {
         if (!abstains_ && !uses_leases()) return true;
         if (const auto* request = std::get_if<RequestVote>(&message.body))
             return !abstains_ || request->transfer;
@@ -95,7 +95,7 @@ class LeaseGuard {
         const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
         if (response && is_own_stamp(message.term, response->heard))
             on_promise(message.from, response->heard,
-                       Milliseconds(sender ? sender->abilities >> length_shift : 0));
+                       Milliseconds(sender.abilities >> length_shift));
         return true;
     }
 

@@ -76,7 +76,7 @@ class RollbackGuard {
         if (transport_.introduction().disk != Introduction::lost) announce_loss();
         if (!tell_commands_) return;
         for (const Peer& peer : transport_.peers())
-            if (peer.said && peer.said->disk == Introduction::log)
+            if (peer.said.disk == Introduction::log)
                 return std::exchange(tell_commands_, nullptr)(peer);
     }
 

@@ -10,6 +10,7 @@
 #include "../domain/bootstrap_mark.hpp"
 #include "../domain/placement_notice.hpp"
 #include "../domain/program_versions.hpp"
+#include "../util/crypto.hpp"
 #include "../util/host.hpp"
 #include "../util/limits.hpp"
 
@@ -19,8 +20,7 @@ namespace little_raft::node::detail {
 /// the nonce, so that the proofs cover it. Later it is a frame of its own, whenever it changes.
 ///
 /// This is how versions negotiate: a new ability is a new field at the end, and is used only
-/// towards a replica that has named it. kv_server 0.1.0a says nothing, and sends random bytes
-/// alone.
+/// towards a replica that has named it. A peer without an introduction is refused.
 struct Introduction {
     enum Disk : std::uint8_t {
         log,     ///< A log, or at least a term.
@@ -34,16 +34,16 @@ struct Introduction {
     bool you_vote = false;      ///< The other side is a voter, as far as it knows.
     std::uint64_t next_id = 0;  ///< No replica ever had this id or a higher one. 0: it cannot say.
     std::uint64_t question = 0, answer = 0;  ///< See Bootstrap.
-    bool takes_parts = false;                ///< See Channel. Set when it is read.
+    bool takes_parts = false;                ///< Always sent as true, because 0.7.0 looks at it.
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: unknown.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: unknown.
     /// On its disk; while that is `empty`, the one it would write.
     BootstrapMark mark = {};
-    bool answers_pings = false;  ///< See Channel. Set when it is read.
-    /// The cluster versions with which it works: from that of its directory to that of its program.
+    bool answers_pings = false;  ///< Always sent as true, like `takes_parts`.
+    /// The cluster versions with which it works: from the one it requires to its program's highest.
     std::uint64_t version_min = detail::first_cluster_version;
     std::uint64_t version_max = detail::first_cluster_version;
-    bool starts_tls = false;      ///< See TransportOptions::starts_tls.
+    bool starts_tls = false;      ///< See TransportOptions::plaintext_handshake.
     std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
     /// What the other side has acknowledged to this process. See RollbackGuard.
     std::optional<Acknowledgement> you_acknowledged = {};

@@ -13,9 +13,10 @@
 // Both nonces end with what the replica says of itself: see Introduction. So replicas of another
 // cluster are refused even where name and secret are the same.
 //
-// All of this goes through TLS: by certificates of one authority, or else by the shared secret. A
-// proof is an HMAC with that secret of both nonces and of what the hello says. A dialer uses its
-// own secret; an acceptor may know a second one.
+// All of this goes through TLS: by certificates of one authority, or else by the shared secret.
+// With TransportOptions::plaintext_handshake, TLS starts after the welcome. A proof is an HMAC with
+// that secret of both nonces and of what the hello says. A dialer uses its own secret; an acceptor
+// may know a second one.
 #ifndef LITTLE_RAFT_NODE_PEER_CONNECTIONS_HPP
 #define LITTLE_RAFT_NODE_PEER_CONNECTIONS_HPP
 
@@ -50,7 +51,7 @@ class PeerConnections {
 
     /// Sees each message on arrival, with the introduction of the process that has sent it. If it
     /// returns false, the message is dropped.
-    using MessageScreen = std::function<bool(const Message&, const std::optional<Introduction>&)>;
+    using MessageScreen = std::function<bool(const Message&, const Introduction&)>;
 
     /// The roster and the leader belong to a ClusterView, which outlives this.
     PeerConnections(Context& io, TransportOptions<Address> options,
@@ -104,16 +105,6 @@ class PeerConnections {
     /// Called in a poll, when a leader lacks entries that are committed here.
     std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
     RaftEventLog& event_log() { return events_; }
-    /// Whether each member is connected and of a version that knows of a cluster's identity.
-    bool all_know_identities() const {
-        return std::all_of(known_roster_.members().begin(), known_roster_.members().end(),
-                           [this](const auto& member) {
-                               auto link = links_.find(member.first);
-                               return member.first == endpoint_.options.id ||
-                                      (link != links_.end() && link->second->is_welcomed() &&
-                                       link->second->knows_introductions());
-                           });
-    }
 
     /// Called when something has arrived, or a replica has connected: the time for a poll.
     std::function<void()> on_news = [] {};
@@ -202,7 +193,7 @@ class PeerConnections {
         // Liveness: responses and votes pass notes, of which megabytes may wait on a narrow link.
         const auto* append = std::get_if<Append>(&message.body);
         const bool keeps_order = append || std::holds_alternative<Install>(message.body);
-        if (!keeps_order || !channel.is_busy_for(bytes) || !link->takes_parts())
+        if (!keeps_order || !channel.is_busy_for(bytes))
             return channel.send([&](std::string& out) { encode_message(message, out); });
         channel.send_in_parts([message](std::string& out) { encode_message(message, out); }, bytes);
         if (!append || !channel.sends_parts()) return;
@@ -314,7 +305,7 @@ class PeerConnections {
         const Member* own = known_roster_.find_member(endpoint_.options.id);
         if (own && own->learner) return false;
         const Inbound* inbound = listener_.find(to);
-        if (!inbound || !inbound->said || !inbound->said->takes_acknowledgements) return false;
+        if (!inbound || !inbound->said.takes_acknowledgements) return false;
         Channel& channel = *inbound->channel;
         if (channel.queued() >= Channel::part_max) return false;
         if (channel.queued() == 0) unflushed_inbound_.push_back(inbound->channel);
@@ -328,7 +319,7 @@ class PeerConnections {
         std::optional<Message> message = decode_from(from, frame);
         if (!message || !is_acknowledgement(*message)) return ++endpoint_.counters.malformed, false;
         const Inbound* inbound = listener_.find(from);
-        if (!inbound || !inbound->said || inbound->said->process != process) return true;
+        if (!inbound || inbound->said.process != process) return true;
         receive(std::move(*message), *inbound);
         on_news();
         return true;
@@ -367,14 +358,14 @@ class PeerConnections {
         introductions_.take(inbound);
         auto link = links_.find(*inbound.from);
         if (link == links_.end()) return;
-        const Introduction* theirs = inbound.said ? &*inbound.said : nullptr;
-        bool knew = std::exchange(link->second->lost, theirs && theirs->disk == Introduction::lost);
+        const Introduction& theirs = inbound.said;
+        bool knew = std::exchange(link->second->lost, theirs.disk == Introduction::lost);
         if (!knew && link->second->lost)
             endpoint_.log.error(
                 "replica {} is not participating, because its disk is empty or was rolled back. It "
                 "no longer has entries that it had acknowledged. See its log for how to replace it",
                 inbound.from->value);
-        knew = std::exchange(link->second->is_contradicted, theirs && theirs->is_contradicted);
+        knew = std::exchange(link->second->is_contradicted, theirs.is_contradicted);
         if (!knew && link->second->is_contradicted)
             endpoint_.log.error(
                 "replica {} is quarantined, because it has committed entries that the cluster has "
@@ -432,7 +423,7 @@ class PeerConnections {
         if (auto theirs = Introduction::parse(frame)) {
             if (!endpoint_.refusal_of(theirs).empty())
                 return false;  // It dials again, and is told why.
-            inbound.said = std::move(theirs);
+            inbound.said = std::move(*theirs);
             hear(inbound);
             return true;
         }

@@ -75,7 +75,7 @@ class PeerInfo {
     struct Peer {
         ReplicaId id;
         Address address;
-        std::optional<Introduction> said;  ///< Its introduction. kv_server 0.1.0a has none.
+        Introduction said;  ///< Its latest introduction.
     };
     std::vector<Peer> peers() const {
         std::vector<Peer> found;
@@ -85,7 +85,7 @@ class PeerInfo {
     }
     bool is_dialled_by(ReplicaId id) const { return inbound_.find(id) != nullptr; }
 
-    /// Returns null unless `id` is this replica, or a connected replica with an introduction.
+    /// Returns null unless `id` is this replica or a connected replica.
     const Introduction* introduction_of(ReplicaId id) const {
         return id == own_id_ ? &own_ : introduction_of_peer(id);
     }
@@ -135,15 +135,14 @@ class PeerInfo {
 
     /// Called when a replica connects, and with each later introduction.
     void take_introduction(const Inbound& inbound) {
-        const std::optional<Introduction>& theirs = inbound.said;
-        if (theirs && theirs->you_acknowledged) on_reminder(*theirs);
-        on_placement_notice(*inbound.from, theirs ? theirs->placement : std::nullopt);
+        if (inbound.said.you_acknowledged) on_reminder(inbound.said);
+        on_placement_notice(*inbound.from, inbound.said.placement);
     }
 
  private:
     const Introduction* introduction_of_peer(ReplicaId id) const {
         const Inbound* inbound = inbound_.find(id);
-        return inbound && inbound->said ? &*inbound->said : nullptr;
+        return inbound ? &inbound->said : nullptr;
     }
 
     void on_new_introduction() {

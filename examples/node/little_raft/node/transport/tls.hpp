@@ -51,7 +51,7 @@ class SharedKey {
         return *static_cast<Keys*>(SSL_CTX_get_ex_data(SSL_get_SSL_CTX(ssl), place()));
     }
 
-    /// Version 0.1.0b ignores the name, and gives each key the same one.
+    /// The name selects `also_secret`. Any other name gets the key of `secret`.
     static unsigned find(SSL* ssl, const char* name, unsigned char* out, unsigned room) {
         const Keys& keys = keys_of(ssl);
         const Key& key = name && keys.back().name == name ? keys.back() : keys.front();
@@ -78,7 +78,7 @@ CertificateFiles certificate_files_of(const auto& options) {
 
 /// For TransportOptions. Throws, and names the file, if one is not what it should be.
 asio::ssl::context make_tls_context(const auto& options) {
-    if (!options.tls()) return asio::ssl::context(asio::ssl::context::tls);
+    if (!options.begins_with_tls()) return asio::ssl::context(asio::ssl::context::tls);
     if (options.tls_ca.empty()) return SharedKey::make_context(options.secret, options.also_secret);
     asio::ssl::context context = detail::make_context_for_certificates();
     detail::certificate_files_of(options).load_into(context);
