@@ -12,10 +12,10 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 KIT = ROOT / "tests/testing"
 
 IN_THE_MANUAL = """
-    Bounds Case Check Configuration ContractSettings Event Exploration Explorer InjectedFaults Law Linearizability MemoryDisk Operation
-    Random ScheduleStep Settings Simulator Step StorageSettings Subject Verdict
-    check check_cluster check_linearizability check_machine check_pending check_restarts check_restarts_on_memory_disk
-    check_serialization check_snapshots check_storage check_storage_on_memory_disk check_with_rapidcheck repeat replay simulation_cases
+    Bounds Case Check Configuration ContractSettings Event Exploration Explorer InjectedFaults Law Linearizability MemoryDisk
+    Operation Random ScheduleStep Settings Simulator Step StorageSettings Subject Verdict check check_cluster
+    check_linearizability check_machine check_pending check_restarts check_restarts_on_memory_disk check_serialization
+    check_snapshots check_storage check_storage_on_memory_disk check_with_rapidcheck repeat replay simulation_cases
 """
 IN_THEIR_SIGNATURES = "ClientCall Coverage Failure LinearizabilityLimits Result Schedule TransitionChoice"
 # A ready-made subject, the function that rapidcheck looks up, and the internal namespaces.
