@@ -237,7 +237,7 @@ TEST_CASE("driver_campaigns_at_once_only_in_its_first_poll") {
 
 TEST_CASE("driver_begins_a_cluster_with_its_identity_and_then_raises_the_version") {
     DrivenCluster cluster;
-    cluster.options(3).cluster_version_max = version_of_services;
+    cluster.setup(3).cluster_version_max = version_of_services;
     cluster.start_founders();
     REQUIRE(cluster.within(5s, [&] { return cluster.leader() != 0; }));
     cluster.run_for(20ms);

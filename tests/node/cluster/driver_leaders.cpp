@@ -61,7 +61,7 @@ struct FourVoters : DrivenCluster {
         : DrivenCluster(4) {
         for (std::uint64_t id = 1; id <= 4; ++id) options(id).heartbeat = 200ms;
         options(2).priority = 1;
-        options(4).cluster_version_max = version_max_of_last;
+        setup(4).cluster_version_max = version_max_of_last;
         found();
         run_for(500ms);
     }

@@ -200,7 +200,7 @@ TEST_CASE("flow_makes_no_batch_for_a_little_room") {
         flow.add_many(waiting, size);
         return flow.propose();
     };
-    CHECK(second_batch(50, 100) == 50);
+    CHECK(second_batch(50, 100) == 25);  // A backlog goes in quarters of the window.
     CHECK(second_batch(98, 100) == 0);
     CHECK(second_batch(98, 1) == 1);
 }

@@ -63,7 +63,7 @@ struct CommandModel : Model {
     }
     void refuse_large() {
         queue.refuse_beyond({.usual = 40, .freeing = 40}, "");
-        remove_ended(list, [](const Expected& call) { return call.bytes.size() > 40; });
+        remove_ended(list, [](const Expected& call) { return call.bytes.size() >= 40; });
     }
 
     void compare() const {

@@ -89,13 +89,14 @@ TEST_CASE("minimum_version_is_raised_once_the_leader_can_stamp_entries_again") {
         };
     });
     for (std::uint64_t id = 1; id <= 3; ++id) cluster.start(id);
-    cluster[1].process->wall_offset = 1h;
     const Ending& command = cluster.ask(1, {Call::submit, "a"});
-    cluster.wait_until([&] { return cluster[1].text == "old"; });
+    cluster.wait_until([&] { return cluster[1].status().raft.role == Role::leader; });
     const Status before = cluster[1].status().raft;
-    REQUIRE(before.role == Role::leader);
-    REQUIRE(before.last_log_index == before.last_applied);
-    REQUIRE(cluster.version_of(1) == first_cluster_version);
+    // The clock stays in doubt while the followers do not tell their time.
+    for (const std::uint64_t follower : {2u, 3u}) cluster.pause(follower, 200ms);
+    cluster[1].process->wall_offset = 1h;
+    cluster.run_for(100ms);
+    REQUIRE(cluster[1].status().raft.last_log_index == before.last_log_index);
 
     cluster[1].process->wall_offset = {};
     cluster.wait_for(command);

@@ -10,6 +10,7 @@
 #include <set>
 
 #include "../../api/options.hpp"
+#include "../../engine/state/proposal.hpp"
 #include "load.hpp"
 #include "releases.hpp"
 
