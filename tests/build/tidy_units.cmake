@@ -33,6 +33,9 @@ read_together(node_benchmarks
               tests/bench/node/idle tests/bench/node/node tests/bench/node/overload_node tests/bench/node/large
               examples/rocks_store/main tests/examples/stores/rocks_store_check tests/examples/stores/rocks_store_adapter
               tests/examples/stores/rocks_store_habits)
+set(compat tests/compat/programs)
+read_together(compat ${compat}/all_types ${compat}/auction ${compat}/bank ${compat}/file_storage ${compat}/ledger ${compat}/notes
+              ${compat}/receipts)
 read_together(kit
               tests/simulation/soak tests/properties/message_faults tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability

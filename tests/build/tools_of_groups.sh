@@ -10,12 +10,14 @@ tools_to_build() { # NAME
     case ${1%%.*} in
         node | node_* | deployment | monitoring | web | tests/node* | tests/kubernetes* | tests/proxies*) echo "${node_tools[@]}" ;;
         kv | kv_* | clients | tests/kv*) echo "${kv_tools[@]}" ;;
-        compat | upgrade | fuzz | packaging | registry | slow | tests/addons/registry | tests/compat*)
+        upgrade | fuzz | packaging | registry | slow | tests/addons/registry)
             echo "${node_tools[@]}" "${kv_tools[@]}"
             ;;
         rocks_store) echo "${node_tools[@]}" rocksdb ;;
         sqlite_store) echo "${node_tools[@]}" sqlite3 ;;
-        docs | examples | full_volumes | tests | tests/docs* | tests/examples*) echo "${node_tools[@]}" "${kv_tools[@]}" rocksdb ;;
+        compat | docs | examples | full_volumes | tests | tests/compat* | tests/docs* | tests/examples*)
+            echo "${node_tools[@]}" "${kv_tools[@]}" rocksdb
+            ;;
         *replicated_sqlite) echo python3.11 sqlite3 ;;
         bench) echo benchmark ;;
         lint | format | linters | workflows | tidy | compilers | other_compilers | builds | tests/build*) echo python3.11 ;;

@@ -1,25 +1,95 @@
-# Each check of the script `run` is a CTest test GROUP.CHECK. The last arguments go to little_raft_add_script.
-function(little_raft_add_compatibility_test group check)
-    string(REGEX REPLACE "^upgrades/" "" name ${check})
-    string(REPLACE "/" "." name ${group}.${name})
-    little_raft_add_script(${name} ${group} tests/compat/run ${ARGN} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run" ${check})
-    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT "LITTLE_RAFT_BUILD=${PROJECT_BINARY_DIR}")
-    set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED compat)
+set(last_release 0a364e9f)
+
+# The programs that open stored data, with what each needs.
+set(libraries_of_all_types little_raft::node_compiled)
+set(libraries_of_bank little_raft::node_service)
+set(libraries_of_colours little_raft::node_compiled little_raft::node_sqlite)
+set(libraries_of_ledger little_raft::node_compiled little_raft::node_sqlite)
+set(libraries_of_notes little_raft::node_service little_raft::node_sqlite little_raft::node_rocksdb)
+set(libraries_of_receipts little_raft::node_compiled)
+set(programs all_types auction bank colours file_storage ledger receipts)
+if(TARGET little_raft::node_rocksdb)
+    list(APPEND programs notes)
+endif()
+foreach(program IN LISTS programs)
+    add_executable(compat_${program} EXCLUDE_FROM_ALL programs/${program}.cpp)
+    target_link_libraries(compat_${program} PRIVATE little_raft_test_settings ${libraries_of_${program}})
+endforeach()
+
+# Adds the test compat.NAME, which opens the archives that stored_data.py lists under NAME.
+function(little_raft_add_stored_data_test name program)
+    if(TARGET ${program})
+        little_raft_add_test(compat.${name} compat stored_data.py WAITS LABELS ${ARGN} DEPENDS ${program}
+                             COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/stored_data.py" ${name} $<TARGET_FILE:${program}>)
+    endif()
 endfunction()
 
-function(little_raft_add_upgrade_tests group commit)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/journal DEPENDS little_raft_node_compiled)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/kv DEPENDS little_raft_kv_server)
-    little_raft_add_compatibility_test(${group} upgrades/${commit}/table DEPENDS little_raft_node_compiled)
+foreach(program IN ITEMS all_types auction file_storage ledger)
+    little_raft_add_stored_data_test(${program} compat_${program})
+endforeach()
+foreach(program IN ITEMS bank colours notes receipts) # These are slow to compile, and no other test needs them.
+    little_raft_add_stored_data_test(${program} compat_${program} nightly_only)
+endforeach()
+foreach(program IN ITEMS kv_server rocks_store sqlite_store)
+    little_raft_add_stored_data_test(${program} little_raft_${program})
+endforeach()
+little_raft_add_stored_data_test(held_kv_server little_raft_kv_server)
+little_raft_add_stored_data_test(held_ledger compat_ledger)
+
+set(released "${CMAKE_CURRENT_BINARY_DIR}/${last_release}")
+execute_process(COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/sources" ${last_release} "${released}"
+                RESULT_VARIABLE status OUTPUT_QUIET)
+if(NOT status EQUAL 0)
+    # Without the Git history, this test is skipped. If Git fails for another reason, it fails.
+    little_raft_add_script(upgrade.sources upgrade tests/compat/sources
+                           COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/sources" ${last_release} "${released}")
+    return()
+endif()
+
+# The last release's programs. They wait for most of the time that they run, so they are never optimized.
+add_library(released_header INTERFACE)
+target_include_directories(released_header INTERFACE "${released}")
+target_compile_features(released_header INTERFACE cxx_std_20)
+target_compile_options(released_header INTERFACE -O0)
+
+add_library(released_node STATIC EXCLUDE_FROM_ALL "${released}/examples/node/little_raft_node/engine.cpp")
+target_include_directories(released_node PUBLIC "${released}/examples/node")
+target_compile_definitions(released_node PUBLIC LITTLE_RAFT_NODE_COMPILED)
+find_package(SQLite3 REQUIRED)
+find_package(OpenSSL REQUIRED)
+find_package(spdlog REQUIRED)
+find_package(Lua 5.1 EXACT REQUIRED)
+target_link_libraries(released_node PUBLIC released_header OpenSSL::SSL fmt::fmt SQLite::SQLite3)
+
+add_executable(released_ledger EXCLUDE_FROM_ALL programs/ledger.cpp)
+target_link_libraries(released_ledger PRIVATE released_node)
+
+add_executable(released_kv_server EXCLUDE_FROM_ALL "${released}/examples/kv/kv_server.cpp")
+target_include_directories(released_kv_server PRIVATE "${released}/examples/node" "${LUA_INCLUDE_DIR}")
+target_compile_definitions(released_kv_server PRIVATE KV_WITHOUT_HTTP)
+target_link_libraries(released_kv_server PRIVATE released_header OpenSSL::SSL SQLite::SQLite3 spdlog::spdlog ${LUA_LIBRARIES})
+
+# Both headers are linked into one program, so the released one gets another namespace.
+add_library(released_server OBJECT EXCLUDE_FROM_ALL upgrades/header_server.cpp)
+target_compile_definitions(released_server PRIVATE START_SERVER=start_released little_raft=little_raft_released)
+target_link_libraries(released_server PRIVATE released_header)
+add_executable(compat_header EXCLUDE_FROM_ALL upgrades/header.cpp upgrades/header_server.cpp)
+target_compile_definitions(compat_header PRIVATE START_SERVER=start_present)
+target_link_libraries(compat_header PRIVATE little_raft_test_settings released_server)
+foreach(target IN ITEMS released_server compat_header)
+    target_include_directories(${target} PRIVATE "${released}/examples") # For encoding.hpp.
+endforeach()
+little_raft_add_test(upgrade.header upgrade upgrades/header.cpp DEPENDS compat_header COMMAND compat_header)
+
+# Adds the test upgrade.SCRIPT_SUBJECT, which runs SCRIPT_upgrade.py.
+function(little_raft_add_upgrade_test script subject old new)
+    little_raft_add_test(upgrade.${script}_${subject} upgrade ${script}_upgrade.py WAITS DEPENDS ${old} ${new}
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${script}_upgrade.py" ${subject}
+                                 $<TARGET_FILE:${old}> $<TARGET_FILE:${new}>)
 endfunction()
 
-# The checks share the programs that they compile, so those of an earlier run are removed first.
-little_raft_add_setup(compat "${CMAKE_COMMAND}" -E rm -rf "${PROJECT_SOURCE_DIR}/.build/compat")
-
-little_raft_add_compatibility_test(upgrade rolling_upgrade)
-little_raft_add_compatibility_test(compat stored_data DEPENDS little_raft_kv_server)
-little_raft_add_compatibility_test(compat b6e482b/stored_data DEPENDS little_raft_node_compiled little_raft_kv_server)
-
-little_raft_add_compatibility_test(compat de9d032/stored_data LABELS nightly_only DEPENDS little_raft_kv_server)
-
-little_raft_add_upgrade_tests(upgrade 0a364e9f) # The last release.
+foreach(script IN ITEMS rolling held)
+    little_raft_add_upgrade_test(${script} memory released_ledger compat_ledger)
+    little_raft_add_upgrade_test(${script} kv released_kv_server little_raft_kv_server)
+endforeach()
+little_raft_add_upgrade_test(rolling sqlite released_ledger compat_ledger)

@@ -1,0 +1,12 @@
+"""The cluster versions that the tests expect."""
+from typing import NamedTuple
+
+
+class Versions(NamedTuple):
+    node: int
+    kv: int
+
+
+MINIMUM = Versions(node=5, kv=3)  # The present code raises older clusters to these.
+RELEASED = Versions(node=5, kv=3)  # The highest of the last release, which CMakeLists.txt names.
+LATEST = Versions(node=5, kv=3)

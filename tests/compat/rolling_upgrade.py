@@ -1,0 +1,66 @@
+"""Upgrades a cluster from the last release one replica at a time, under load, and rolls it back. Each release leads the other,
+takes its forwarded writes, sends it snapshots, and opens directories that the other has closed or left in a crash.
+
+Usage: rolling_upgrade.py memory|sqlite|kv RELEASED_PROGRAM PRESENT_PROGRAM
+"""
+import os
+import sys
+
+from harness import scratch_directory
+from releases import LATEST, RELEASED
+from replicas import expect
+from upgrades.clusters import REPLICAS, start_cluster, version_of
+
+SUBJECT = sys.argv[1]
+OLD, NEW = map(os.path.abspath, sys.argv[2:])
+OLD_VERSION, NEW_VERSION = version_of(SUBJECT, RELEASED), version_of(SUBJECT, LATEST)
+
+
+def mixed_cluster(cluster):
+    """A member with the old program holds the cluster version back, without any option."""
+    cluster.replace(1, NEW, "stop")
+    cluster.lead(2, follower=1, newcomer=NEW)
+    cluster.lead(1, follower=3, newcomer=OLD)
+    cluster.replace(2, OLD, "stop")
+    cluster.await_version(OLD_VERSION)
+
+
+def held_upgrade_and_rollback(cluster):
+    for replica, end in zip(REPLICAS, ("kill", "kill", "stop")):
+        cluster.replace(replica, NEW, end, "--cluster-version-max", OLD_VERSION)
+    cluster.lead(3, follower=2, newcomer=OLD)
+    cluster.await_version(OLD_VERSION)
+    cluster.running[3].administer("backup", os.path.abspath("backup"))
+    for replica, end in zip(REPLICAS, ("stop", "kill", "stop")):
+        cluster.replace(replica, OLD, end)
+
+
+def final_upgrade(cluster):
+    """Once a new cluster version is active, the old program is refused."""
+    for replica in REPLICAS:
+        cluster.replace(replica, NEW, "stop")
+    cluster.await_version(NEW_VERSION)
+    if NEW_VERSION > OLD_VERSION:
+        cluster.take_down(3, "kill")
+        said = cluster.expect_refusal(OLD, 3)
+        expect(f"'{said}' names the reason", f"cluster version {NEW_VERSION}" in said, True)
+        cluster.bring_up(3, NEW)
+
+
+def rollback_by_restore(cluster, state):
+    """The old program restores the backup that the new one took while the version was held."""
+    for replica in REPLICAS:
+        cluster.take_down(replica, "stop")
+    cluster.run(OLD, 9, "--address", cluster.address(9), "--restore", "backup")
+    restored = cluster.state_of(cluster.start(9, OLD).await_ready(OLD_VERSION))
+    expect("the backup has the writes before it", len(restored) >= 300, True)
+    expect("the restored state", restored, state[:len(restored)])
+
+
+with scratch_directory():
+    cluster = start_cluster(SUBJECT, OLD)
+    cluster.await_version(OLD_VERSION)
+    cluster.begin_load()
+    for step in (mixed_cluster, held_upgrade_and_rollback, final_upgrade):
+        step(cluster)
+    rollback_by_restore(cluster, cluster.check_writes())
