@@ -13,8 +13,9 @@ namespace kv_tests {
 /// Returns a directory with the recorded data of 0.1.0a: the directories of the replicas 1, 2 and
 /// 4, and expected.json.
 inline std::filesystem::path unpack_first_release(const Cluster& cluster) {
-    const Ran ran = run_command({"tar", "--no-same-owner", "-C", cluster.files(), "-xzf",
-                                 test_paths::in_sources("tests/compat/0.1.0/kv_data.tar.gz")});
+    const Ran ran =
+        run_command({"tar", "--no-same-owner", "-C", cluster.files(), "-xzf",
+                     test_paths::in_sources("tests/compat/archives/kv-data-v1.tar.gz")});
     REQUIRE_MESSAGE(ran.code == 0, ran.output);
     return cluster.files() / "kv-data-v1";
 }
