@@ -9,7 +9,7 @@ import sys
 
 from harness import scratch_directory
 from releases import MINIMUM
-from replicas import soon
+from replicas import kind, soon
 from upgrades.clusters import start_cluster, version_of
 
 SUBJECT = sys.argv[1]
@@ -22,10 +22,25 @@ def has_advice(log):
     return any("--cluster-version-max" in line and re.search(rf"(version|least) {VERSION}\b", line) for line in log.splitlines())
 
 
+def check_old_leader(cluster):
+    """A leader on 0.7.0 waits for the held member, so an upgraded follower must say why its commands fail."""
+    cluster.take_down(1, "stop")
+    cluster.running[1] = cluster.start(1, OLD).await_ready(1)
+    cluster.take_down(2, "stop")
+    soon("a transfer to 1", lambda: cluster.running[1].admin("transfer", 1)[0] == 0)
+    cluster.running[2] = cluster.start(2, NEW)
+    advice = f"below cluster version {VERSION}"
+    soon("the follower has logged what to do", lambda: advice in cluster.running[2].said())
+    answer = cluster.ask(2, "put 0")
+    assert kind(answer) == "not_done" and advice in answer, answer
+
+
 with scratch_directory():
     cluster = start_cluster(SUBJECT, OLD, *HELD)
     cluster.await_version(VERSION - 1)
     cluster.write_once(1)
+    if SUBJECT != "kv":  # Only the node's followers propose commands.
+        check_old_leader(cluster)
     held = cluster.running.pop(3)
     for replica in (1, 2):
         cluster.take_down(replica, "stop")

@@ -30,11 +30,12 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
 endif()
 
 get_directory_property(httplib DIRECTORY ../../examples/kv DEFINITION little_raft_httplib)
-# versions.cpp runs scripts in its own process.
+# versions.cpp runs scripts and the server's state machine in its own process.
+find_package(spdlog REQUIRED)
 get_directory_property(lua_headers DIRECTORY ../../examples/kv DEFINITION LUA_INCLUDE_DIR)
 get_directory_property(lua_libraries DIRECTORY ../../examples/kv DEFINITION LUA_LIBRARIES)
 target_include_directories(kv_test_support SYSTEM PUBLIC "${lua_headers}")
-target_link_libraries(kv_test_support PUBLIC ${lua_libraries})
+target_link_libraries(kv_test_support PUBLIC ${lua_libraries} spdlog::spdlog little_raft::node)
 
 function(little_raft_add_kv_test name program source)
     set(group kv)

@@ -8,6 +8,7 @@
 
 #include "cluster.hpp"
 #include "examples/kv/machine/batches.hpp"
+#include "examples/kv/machine/machine.hpp"
 #include "old_data.hpp"
 #include "tests/support/paths.hpp"
 
@@ -236,6 +237,25 @@ TEST_CASE("version_raised_without_a_member") {
             CHECK(raft_field(cluster, i, "cluster_version") == "3");
         }
     }
+}
+
+TEST_CASE("version_entry_is_proposed_again_after_a_refusal") {
+    const Cluster cluster({.start = false});
+    auto storage = open_stopped_replica(cluster, 0, {cluster.full_address(0)});
+    kv::Machine machine(storage, kv::LoopSignals::without_driver(storage), 1, {});
+    const auto propose = [&] {
+        machine.propose_cluster_version(kv::minimum_version);
+        return machine.get_pending_transitions();
+    };
+    const std::vector<kv::Command> first = propose();
+    REQUIRE(first.size() == 1);
+    CHECK(propose().empty());
+
+    const little_raft::Time before_refusal = little_raft::Clock::now();
+    machine.register_transition_state(first[0].get_id(),
+                                      little_raft::TransitionState::abandoned_overloaded);
+    CHECK(wait_until([&] { return propose().size() == 1; }));
+    CHECK((little_raft::Clock::now() - before_refusal >= 100ms));  // The loop must not spin.
 }
 
 TEST_CASE("version_raised_with_a_full_log") {

@@ -105,6 +105,7 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         write({process_, ticket}, time, words);
     }
     void write(CommandId id, std::uint64_t time, const Words& words) {
+        LITTLE_RAFT_ASSERT(cluster_version() >= minimum_version, "writes wait for the minimum");
         auto body = std::make_shared<const std::string>(pack_command(time, words));
         writes_.push_back({id, std::move(body), storage_.cluster_version()});
     }

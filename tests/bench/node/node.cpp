@@ -112,14 +112,12 @@ class Retriable {
     /// As in a server, the key comes from a buffer that is used again and again.
     void submit_as(std::uint32_t name, std::uint64_t sequence, Node& node,
                    const Counter::Command& command, auto done) {
-#ifdef LITTLE_RAFT_NODE_CONDITIONS_HPP  // Earlier versions have no sequence numbers.
         static little_raft::NodeSubmitOptions how;
         how.key.assign(uuid_size, '-');
         std::to_chars(how.key.data(), how.key.data() + uuid_size, name);
         how.sequence = sequence;
         node.submit_then(
             command, [done](auto result) { done(result.has_value()); }, how);
-#endif
     }
 
     std::minstd_rand random_;
@@ -213,18 +211,13 @@ void run(Node& node, bench::Load& load, Form form) {
     Client(node, load, form).run();
 }
 
-/// As in a program that reads its command line. Earlier versions of the node have no such socket.
-void turn_on_admin_socket([[maybe_unused]] auto& options) {
-    if constexpr (requires { options.admin_socket; }) options.admin_socket = true;
-}
-
 little_raft::NodeOptions options_of(const bench::Arguments& arguments) {
     little_raft::NodeOptions options{{arguments.id}, arguments.directory};
     for (unsigned id = 1; id <= bench::replica_count; ++id)
         options.members.push_back({{id}, bench::address_of(arguments.host, id)});
     options.bind = arguments.bind;
     options.secret = "only for measuring on loopback";
-    turn_on_admin_socket(options);
+    options.admin_socket = true;  // As in a program that reads its command line.
     if (arguments.more == "slow") {
         options.heartbeat *= 10;
         options.election_timeout *= 10;

@@ -9,8 +9,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 OUT = ROOT / ".build/bench/node"
 CCACHE = ["ccache"] if shutil.which("ccache") else []
-# Checkouts of version 0.2.0 and earlier need msgpack-cxx.
-NODE_PACKAGES = ["g++", "asio", "msgpack-cxx", "openssl", "fmt", "valgrind"]
+NODE_PACKAGES = ["g++", "asio", "openssl", "fmt", "valgrind"]
 NODE_LIBRARIES = ["-lssl", "-lcrypto", "-lfmt"]
 
 

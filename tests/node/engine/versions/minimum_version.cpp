@@ -24,17 +24,25 @@ struct OldCluster : LoopCluster {
             const Batch batch{batch_of({commands[testing::detail::as_size(sequence - 1)]})};
             log.push_back({{1}, Proposal{{1}, sequence, sequence, batch}});
         }
-        for_each([&](LoopSite& site) {
-            const auto process = make_process(site.options.id.value, site.volume);
-            const simulation::InProcess inside(process.get());
-            DrivenMachine::Machine::Storage storage(storage_options<SimulatedDisk>(site.options),
-                                                    [] {});
-            storage.save_vote({1}, std::nullopt);
-            storage.append({1}, log);
-            storage.save_identity(identity);
-            storage.sync_and_wait();
-            process->is_alive = false;
-        });
+        for (std::uint64_t id = 1; id <= 3; ++id)
+            write(id, [&](auto& storage) {
+                storage.save_vote({1}, std::nullopt);
+                storage.append({1}, log);
+                storage.save_identity(identity);
+            });
+    }
+
+    /// Changes the directory of a replica that is stopped.
+    void write(std::uint64_t id,
+               const std::function<void(DrivenMachine::Machine::Storage&)>& change) {
+        LoopSite& site = (*this)[id];
+        const auto process = make_process(id, site.volume);
+        const simulation::InProcess inside(process.get());
+        DrivenMachine::Machine::Storage storage(storage_options<SimulatedDisk>(site.options),
+                                                [] {});
+        change(storage);
+        storage.sync_and_wait();
+        process->is_alive = false;
     }
 
     std::uint64_t version_of(std::uint64_t id) { return (*this)[id].status().cluster_version; }
@@ -62,6 +70,23 @@ TEST_CASE("minimum_version_does_not_wait_for_an_absent_member") {
         cluster.wait_until([&] { return cluster[3].text == "oldab"; });
         CHECK(cluster.version_of(3) == minimum_cluster_version);
     }
+}
+
+TEST_CASE("minimum_version_is_not_taken_from_an_entry_that_was_never_committed") {
+    OldCluster cluster(first_cluster_version);
+    cluster.tuning.has_next_cluster_version = true;
+    // The directory keeps that version when the entry is overwritten.
+    cluster.write(1,
+                  [](auto& storage) { storage.raise_cluster_version(latest_cluster_version + 1); });
+    cluster.start(1);
+    cluster.start(2);
+    CHECK(cluster.finish(1, {Call::submit, "a"}).text == "olda");
+    cluster.run_for(1s);
+    REQUIRE(cluster[1].status().raft.role == Role::leader);
+    CHECK(cluster.version_of(1) == minimum_cluster_version);
+
+    cluster.start(3);
+    cluster.wait_until([&] { return cluster.version_of(1) == latest_cluster_version + 1; });
 }
 
 TEST_CASE("minimum_version_is_raised_in_a_full_log") {

@@ -60,7 +60,7 @@ struct NodeStatus {
     /// This replica has stopped, on request or after a fault.
     bool stopped = false;
     std::string fault;  ///< What stopped it. Empty if it runs, or was told to stop.
-    /// It is raised to 5 as soon as there is a leader, and further once all members support that.
+    /// A leader raises it to 5 at once, and further when all members support that.
     std::uint64_t cluster_version = node::detail::first_cluster_version;
     /// The snapshots and backups that are under way.
     std::vector<NodeSnapshotWork> snapshot_work = {};

@@ -200,6 +200,7 @@ struct Introduction {
 inline std::string refusal_of_removed(std::uint64_t id) {
     return "replica " + std::to_string(id) + " was removed";
 }
+
 /// What both ends of a connection say about it, and what follows from that.
 struct Handshake {
     std::string cluster;

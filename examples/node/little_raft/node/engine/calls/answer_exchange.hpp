@@ -152,8 +152,7 @@ class AnswerExchange {
     std::vector<KeyUse> wanted_;  // Retries wait for these answers, which no request has named yet.
     std::optional<Round> round_;
     std::uint64_t requests_ = 0;
-    // These members have missed a deadline. No round waits for them
-    // until they reply again.
+    // These members have missed a deadline. No round waits for them until they reply again.
     std::set<ReplicaId> silent_;
 
     std::pair<std::uint64_t, std::uint64_t> seen_losses_and_connects_;
