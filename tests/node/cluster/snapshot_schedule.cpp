@@ -333,3 +333,24 @@ TEST_CASE("saves_on_a_full_disk_leave_time_to_deletions") {
     CHECK(!schedule.maybe_request(status, {}, Time(2h + 10s)));
     CHECK(schedule.maybe_request(status, {}, Time(2h + 30s)));
 }
+
+TEST_CASE("schedule_saves_a_short_log_after_a_while_with_little_room") {
+    for (const RoomLevel level : {RoomLevel::modest, RoomLevel::little}) {
+        for (const Duration save_takes : {1s, 10s}) {
+            Scheduled replica(every(1000));
+            replica.schedule = SnapshotSchedule(every(1000), /*worthwhile=*/1'000'000);
+            replica.schedule.set_room(level);
+            replica.schedule.follow_save(true, replica.now);
+            replica.schedule.follow_save(false, replica.now += save_takes);
+            CHECK(!replica.ask());
+            replica.now += 1h;
+            CHECK(!replica.ask());  // Nothing was applied.
+            ++replica.status.last_applied;
+            CHECK(!replica.ask());
+            replica.now += std::max<Duration>(30s, 20 * save_takes) - 1ms;
+            CHECK(!replica.ask());
+            replica.now += 1ms;
+            CHECK((replica.ask() != nullptr) == (level == RoomLevel::little));
+        }
+    }
+}

@@ -87,8 +87,8 @@ class SnapshotSchedule {
         return is_on() ? status.log_bytes_since_snapshot / log_limit(facts) : 0;
     }
 
-    /// With little room, a snapshot is due when it frees `worthwhile` bytes. With less, it is due
-    /// in any case, because a few commands may have made the state much smaller.
+    /// With little room, a snapshot is due when it frees `worthwhile` bytes, or after a while. With
+    /// less, it is due in any case, because a few commands may have made the state much smaller.
     void set_room(RoomLevel level, bool log_waits = false) {
         room_ = level;
         log_waits_ = log_waits;
@@ -116,10 +116,12 @@ class SnapshotSchedule {
         const bool is_demanded =
             !demands_.empty() && demands_.begin()->first <= status.last_applied;
         const char* why = is_demanded ? demands_.begin()->second : why_due(status, facts);
+        if (check_lingers_with_little_room(status, now) && !why) why = lacks_room;
         if (!why || (!is_demanded && turns_.must_wait(now) && !is_overdue(status, facts)))
             return nullptr;
         requested_ = status.last_applied;
         requested_at_ = now;
+        lingers_since_ = never;
         return why;
     }
     /// The Driver has withdrawn the request. The reasons for it still count.
@@ -130,7 +132,8 @@ class SnapshotSchedule {
     static constexpr std::uint64_t saved_bytes_per_step = 4;
     static constexpr std::uint64_t growth_while_waiting = 3;
     static constexpr std::uint64_t gap_percent_min = 90;
-    static constexpr std::chrono::seconds pause_without_room{1}, rest_max{20};
+    static constexpr std::chrono::seconds pause_without_room{1}, rest_max{20}, linger_min{30};
+    static constexpr int saves_per_linger = 20;
     static constexpr const char* lacks_room = "disk space is low";
 
     /// A save may hold the state. On a full disk, deletions get some time between two saves, unless
@@ -138,6 +141,17 @@ class SnapshotSchedule {
     bool has_rested(Time now) const {
         return now - saved_at_ >=
                std::min<Duration>(save_took_, log_waits_ ? pause_without_room : rest_max);
+    }
+
+    /// Liveness: just above the level `full`, the room may be too small for the clients' commands.
+    /// The log then stops growing, although its deletions would free much. So a snapshot is due
+    /// after a while, which is long enough to keep saving a small share of the time.
+    bool check_lingers_with_little_room(const Status& status, Time now) {
+        const bool lingers =
+            room_ == RoomLevel::little && status.last_applied > status.snapshot.index;
+        lingers_since_ = lingers ? std::min(lingers_since_, now) : never;
+        return lingers && now - lingers_since_ >=
+                              std::max<Duration>(linger_min, saves_per_linger * save_took_);
     }
 
     /// Returns the first rule that makes a snapshot due, or null. Each replica scales the limits by
@@ -195,7 +209,7 @@ class SnapshotSchedule {
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
-    Time requested_at_ = {}, saved_at_ = {};
+    Time requested_at_ = {}, saved_at_ = {}, lingers_since_ = never;
     Duration save_took_ = {};
     bool log_waits_ = false;
     std::optional<Time> saves_since_;
