@@ -115,10 +115,12 @@ TEST_CASE("backoff_ends_with_a_transfer_once_the_disk_is_trusted_again") {
 // The straggler hears the beginning of a backoff as a guest, but not its end. Then all members
 // restart, and let the straggler in again.
 TEST_CASE("a_removed_replica_does_not_bring_back_a_backoff") {
-    const Schedule schedule = accounts::draw_straggler_schedule(20261229001709);
-    const RunResult result = run_schedule(locks_subject(), schedule);
-    CHECK_MESSAGE(result.law.empty(), result.law, "\n", result.story);
-    CHECK(result.reached.contains("a backoff that a transfer has ended"));
+    auto with_next_timing = [schedule =
+                                 accounts::draw_straggler_schedule(20261229001709)]() mutable {
+        ++schedule.seed;
+        return schedule;
+    };
+    run_schedules(locks_subject(), with_next_timing, 10, {"a backoff that a transfer has ended"});
 }
 
 // The laws about priorities kill the member whose address is claimed next.
@@ -153,8 +155,8 @@ TEST_CASE("each_pair_of_options_meets_in_all_values") {
     }
     for (const Choice& a : choices)
         for (const Choice& b : choices) {
-            const bool is_decided =
-                a == Choice("auto_join", 1) && (b.first == "init" || b.first == "earlier program");
+            const bool is_decided = a == Choice("auto_join", 1) &&
+                                    (b.first == "init" || b.first == "cluster_version_max");
             if (a.first < b.first && !is_decided)
                 CHECK_MESSAGE(pairs.contains({a, b}), a.first, " ", a.second, " never meets ",
                               b.first, " ", b.second);

@@ -163,7 +163,9 @@ class StragglerRun {
     void leave_behind() {
         if (plan_.presence == Straggler::never_started) return;
         Deployment deployment;
-        if (plan_.lag == Straggler::release) deployment.release = Rollout::old_release;
+        // The cluster version does not hold the application version back.
+        if (plan_.lag == Straggler::release || plan_.lag == Straggler::cluster_hold)
+            deployment.release = Rollout::old_release;
         if (plan_.lag == Straggler::hold) deployment.hold = old_version();
         deploy(*straggler_, deployment, plan_.lag == Straggler::cluster_hold);
         await_versions({straggler_}, 0, old_version());
