@@ -25,7 +25,7 @@ REQUIRED_MEMBERS = {
     "send_message", "receive_messages", "halt", "register_leader",
 }  # fmt: skip
 OPTIONAL_MEMBERS = {
-    "get_size", "register_raft_position",
+    "get_size", "register_raft_position", "get_raft_fault",
     "SnapshotData", "create_snapshot", "get_snapshot", "set_snapshot",
     "sync_snapshot", "has_raft_snapshot_failed", "defers_raft_snapshot",
     "get_raft_size", "read_raft_chunk", "append_raft_chunk", "is_raft_state_busy",
@@ -34,6 +34,7 @@ OPTIONAL_MEMBERS = {
     "get_raft_time", "register_raft_event", "register_lost_disk", "get_pending_transfer",
     "get_pending_membership", "register_membership",
     "load", "save_vote", "append", "compact", "sync",
+    "save_raft_snapshot", "load_raft_snapshot", "claim_for_replica",
 }  # fmt: skip
 OPTIONS_FIELDS = [
     "heartbeat_timeout", "election_timeout_range", "snapshot_delta", "snapshot_trailing", "snapshot_chunk_bytes",

@@ -12,7 +12,7 @@ import tempfile
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 ROOTS = ["ReplicaCore", "Membership"]  # The replica knows Membership only by an alias.
 RECORD = re.compile(r"([|` -]*)(?:CXXRecordDecl|ClassTemplate\w*SpecializationDecl) .* (?:struct|class) (\w+) definition")
-FIELD = re.compile(r"([|` -]*)FieldDecl [^']* (?!implicit )(\w+) ('.*')")  # The captures of lambdas are implicit.
+FIELD = re.compile(r"([|` -]*)FieldDecl (?![^']* implicit )[^']* (\w+) ('.*')")  # The captures of lambdas are implicit.
 
 
 def declared_fields(header):

@@ -56,7 +56,7 @@
 //   Bookkeeping: inflight_bytes removed_by
 //   Sent: bytes
 //   Log: chunks retired
-//   Outstanding: settled bytes
+//   Outstanding: settled bytes ids
 //   Taken: id bytes
 //   Snapshot: membership
 //   InstallSnapshot: data membership
@@ -76,9 +76,9 @@
 //
 // These decide when a step happens or how large it is. The search has no clock: it fires the timers
 // itself, in every order.
-//   ReplicaCore: stamp_ health_ snapshot_policy_
+//   ReplicaCore: stamp_ health_ snapshot_policy_ founds_at_
 //   Progress: responded chunk_sent offset_max
-//   Bookkeeping: succeeded read_since chunks longest_silence
+//   Bookkeeping: succeeded rejected read_since chunks longest_silence
 //   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read
 //   ElectionTimer: range random timeout elections_lost late_vote slow_votes_until
 //   OnDisk: vote_changed_at
@@ -89,7 +89,8 @@
 //   Backlog: applied accepted bytes
 //   Applier: pace_ batch_end_ left_some_
 //   Pace: entries_max_ tick_ early_polls_ wrote_ ended_early_
-//   Health: disk_watch_ disk_hangs_ stalled_timeouts_ elections_skipped_
+//   Health: disk_watch_ disk_hangs_ stalled_timeouts_ elections_skipped_ reached_
+//     stuck_timeouts_
 //   DiskWatch: round_began round_end last_round target target_since longest_round
 //   SnapshotPolicy: snapshot_bytes_ behind_ since_ covered_ backoff_ retry_at_ requested_
 //     why_requested_ excess_ found_
@@ -99,13 +100,16 @@
 //
 // These belong to features that only the random schedules exercise: syncs and snapshots in the
 // background, applying in steps, reads, leases, leadership transfer, the retained log, requests
-// such as campaign(), and the detection of lost disks.
+// such as campaign(), the detection of lost disks, colliding ids, exceptions, and snapshots that
+// the machine does not keep.
 //   ReplicaCore: deferred_ saving_ sync_waits_for_room_ requests_ kept_base_ commit_at_start_
-//     former_leader_
-//   OnDisk: begun synced vote_synced syncing
+//     former_leader_ was_interrupted_
+//   OnDisk: begun synced vote_synced syncing snapshot_changed
+//   SnapshotCopies: last
+//   Outstanding: last_committed
 //   Deferred: messages leaving
 //   Following: match_index
-//   Applier: steps_
+//   Applier: steps_ is_applying_
 //   ApplySteps: inside blocked worked
 //   WaitingReads: served since request
 //   Leading: lease
