@@ -11,6 +11,10 @@
 // own. decode() never reads past the end and refuses what encode() cannot have written. It does not
 // know who sent the bytes, and it does not notice every damaged byte: the transport checks that.
 //
+// The fields() of a plain struct must list all of its members in one call, or it does not compile.
+// To leave a member out on purpose, list it as `bytes.omit(put.connection)`. For any other format,
+// write one fields() that takes a Writer& and one that takes a Reader&.
+//
 // Copy this file next to little_raft.hpp; it needs nothing else.
 //
 // SPDX-License-Identifier: MIT
@@ -19,6 +23,8 @@
 
 #include <bit>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <map>
 #include <optional>
@@ -39,33 +45,127 @@ static_assert(std::endian::native == std::endian::little,
 template <class N>
 concept Number = std::is_arithmetic_v<N> || std::is_enum_v<N>;
 
+struct Writer;
+
+namespace encoding_detail {
+
+/// Takes the place of a member that is not encoded.
+struct Omitted {};
+inline Omitted omitted;
+
+/// The base of the types that inspect a fields(). Because of its own base, argument-dependent
+/// lookup finds the same functions for them as for a Writer.
+struct Inspector : Noop {
+    static Omitted& omit(const auto&) { return omitted; }
+};
+
+/// Whether X is encoded by a fields(auto&, X&). The braces match only a fields(Writer&, X&), which
+/// would take precedence.
+template <class X>
+concept ListsFields = requires(Inspector& inspector, X& value) {
+    fields(inspector, value);
+    requires !requires(Writer & writer) { fields({writer}, value); };
+};
+
+struct AnyMember {
+    template <class Member>
+    operator Member() const {
+        std::abort();
+    }
+};
+template <class X>
+struct AnyEmptyBase {
+    template <class Base>
+    requires(std::is_base_of_v<Base, X>&& std::is_empty_v<Base>) operator Base() const {
+        std::abort();
+    }
+};
+struct Unrelated {};
+
+/// Counts the members of a plain struct, up to a limit that spares the compiler long arrays. A base
+/// class counts as one member, unless it is empty.
+template <class X, class... Before>
+constexpr std::size_t count_members() {
+    constexpr std::size_t members_max = 100;
+    constexpr bool takes_anything = requires { X{Before{}..., Unrelated{}}; };
+    if constexpr (sizeof...(Before) == members_max)
+        return 0;
+    else if constexpr (!takes_anything && requires { X{Before{}..., AnyEmptyBase<X>{}}; })
+        return count_members<X, Before..., AnyEmptyBase<X>>();
+    else if constexpr (requires { X{Before{}..., AnyMember{}}; })
+        return 1 + count_members<X, Before..., AnyMember>();
+    else
+        return 0;
+}
+
+template <class X>
+struct MemberCheck : Inspector {
+    void operator()(const auto&... values) {
+        static_assert(sizeof...(values) >= count_members<X>(),
+                      "little_raft: fields() must list all members of the struct in one call; to "
+                      "leave one out on purpose, list it as bytes.omit(value.member)");
+        was_called = true;
+    }
+    bool was_called = false;
+};
+
+/// Safety: a member that fields() omits would reach the leader's state machine, but no other. The
+/// compiler finds that mistake, unless fields() makes no call at all.
+template <class X>
+void check_members([[maybe_unused]] X& value) {
+    if constexpr (std::is_aggregate_v<X> && !std::is_empty_v<X> && ListsFields<X>) {
+        MemberCheck<X> check;
+        fields(check, value);
+        if (check.was_called) return;
+        std::fputs("little_raft: a fields() function lists none of its struct's members\n", stderr);
+        std::abort();
+    }
+}
+
+template <class Bytes, class X>
+void call_fields(Bytes& bytes, X& value) {
+    constexpr bool has_fields = requires { fields(bytes, value); };
+    static_assert(has_fields,
+                  "little_raft: this type cannot be encoded; write void fields(auto& bytes, "
+                  "YourType& value) { bytes(value.first, value.second); } in its namespace, or "
+                  "serialize it yourself and use a std::string");
+    if constexpr (has_fields) fields(bytes, value);
+}
+
+}  // namespace encoding_detail
+
 /// Appends values to `bytes`.
 struct Writer {
     std::string bytes = {};
 
     void operator()(const auto&... values) { (write(values), ...); }
+    /// Lists a member without encoding it. A decoded value has that member's default.
+    static encoding_detail::Omitted& omit(const auto&) { return encoding_detail::omitted; }
 
     template <class X>
     void write(const X& value) {
-        fields(*this, const_cast<X&>(value));  // fields() only reads it here.
+        const std::size_t size_before = bytes.size();
+        encoding_detail::call_fields(*this, const_cast<X&>(value));  // fields() only reads it here.
+        if (bytes.size() == size_before) encoding_detail::check_members(const_cast<X&>(value));
     }
+    void write(const encoding_detail::Omitted&) {}
     template <Number N>
     void write(const N& number) {
         bytes.append(reinterpret_cast<const char*>(&number), sizeof(number));
     }
     void write(const Time& time) { write(time.time_since_epoch().count()); }
     void write(const std::string& text) {
-        write(text.size());
+        write(std::uint64_t{text.size()});
         bytes += text;
     }
     template <class X>
     void write(const std::vector<X>& items) {
-        write(items.size());
+        write(std::uint64_t{items.size()});
         for (const X& item : items) write(item);
     }
     template <class K, class V>
     void write(const std::map<K, V>& items) {
-        write(items.size());
+        write(std::uint64_t{items.size()});
         for (const auto& item : items) (*this)(item.first, item.second);
     }
     template <class X>
@@ -85,13 +185,17 @@ struct Writer {
 struct Reader {
     std::string_view bytes;
     bool good = true;
+    bool has_short_lengths = false;  ///< Before 0.8.0, 32-bit hosts wrote lengths as 32 bits.
 
     void operator()(auto&... values) { (read(values), ...); }
+    /// See Writer::omit.
+    static encoding_detail::Omitted& omit(const auto&) { return encoding_detail::omitted; }
 
     template <class X>
     void read(X& value) {
-        fields(*this, value);
+        encoding_detail::call_fields(*this, value);
     }
+    void read(encoding_detail::Omitted&) {}
     template <Number N>
     void read(N& number) {
         if (!has(sizeof(N))) return;
@@ -146,14 +250,16 @@ struct Reader {
     }
 
  private:
-    bool has(std::size_t size) { return good = good && size <= bytes.size(); }
+    bool has(std::uint64_t size) { return good = good && size <= bytes.size(); }
 
     /// The number of items that follow. Each takes at least one byte, so a size that is too large
     /// is refused here.
     std::size_t read_size() {
-        std::size_t size = 0;
-        read(size);
-        return has(size) ? size : 0;
+        std::uint32_t low = 0, high = 0;
+        read(low);
+        if (!has_short_lengths) read(high);
+        const std::uint64_t size = std::uint64_t{high} << 32 | low;
+        return has(size) ? static_cast<std::size_t>(size) : 0;
     }
 };
 
@@ -165,13 +271,26 @@ std::string encode(const X& value) {
     return std::move(writer.bytes);
 }
 
-/// Returns nothing unless the bytes are exactly one X.
+namespace encoding_detail {
+
 template <class X>
-std::optional<X> decode(std::string_view bytes) {
-    Reader reader{bytes};
+std::optional<X> read_all(Reader reader) {
     std::optional<X> value(std::in_place);
     reader(*value);
     if (!reader.good || !reader.bytes.empty()) value.reset();
+    return value;
+}
+
+}  // namespace encoding_detail
+
+/// Returns nothing unless the bytes are exactly one X. A 32-bit host also accepts the short lengths
+/// that it wrote before 0.8.0.
+template <class X>
+std::optional<X> decode(std::string_view bytes) {
+    std::optional<X> value = encoding_detail::read_all<X>({bytes});
+    if constexpr (sizeof(std::size_t) == sizeof(std::uint32_t))
+        if (!value)
+            return encoding_detail::read_all<X>({.bytes = bytes, .has_short_lengths = true});
     return value;
 }
 

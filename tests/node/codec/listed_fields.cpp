@@ -69,7 +69,7 @@ struct Bid {
     std::uint8_t sent = 0;
     int local = 0;
 };
-void fields(auto& bytes, Bid& value) { bytes(value.sent); }
+void fields(auto& bytes, Bid& value) { bytes(value.sent, bytes.omit(value.local)); }
 
 struct Tree {
     std::vector<Tree> children;
