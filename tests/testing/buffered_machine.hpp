@@ -1,9 +1,10 @@
-// Adapts a state machine that streams its snapshots or lends its state to a worker, so that it
-// looks like one with in-memory snapshots and blocking calls. This lets check_snapshots and
-// check_restarts test both kinds with the same code.
+// Adapts a state machine that streams its snapshots, lends its state to a worker, or leaves its
+// snapshots to the replica, so that it looks like one with in-memory snapshots and blocking calls.
+// This lets check_snapshots and check_restarts test all kinds with the same code.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,7 +21,8 @@ namespace little_raft::testing::detail {
 
 template <class S>
 inline constexpr bool needs_buffer = SubjectTraits<S>::snapshotting &&
-                                     (SubjectTraits<S>::streams || SubjectTraits<S>::may_be_busy);
+                                     (SubjectTraits<S>::streams || SubjectTraits<S>::may_be_busy ||
+                                      !SubjectTraits<S>::keeps_snapshot);
 
 template <class S>
 class BufferedMachine {
@@ -39,6 +41,22 @@ class BufferedMachine {
         Traits::await_state(*inner_);
     }
     const typename Traits::M& inner() const { return *inner_; }
+
+    /// Loads the storage's snapshot, and saves all later ones there, with the calls of a replica.
+    template <class Storage>
+    void keep_snapshots_in(std::shared_ptr<Storage> storage) {
+        std::optional<typename Traits::Saved> found;
+        WatchedStorage(*storage).load();
+        WatchedStorage(*storage).load_raft_snapshot(found);
+        if (found) last_ = with_same_content<Held>(*found);
+        save_ = [storage](const Held& snapshot) {
+            WatchedStorage watched(*storage);
+            watched.save_vote(snapshot.last_included.term, std::nullopt);
+            watched.save_raft_snapshot(with_same_content<typename Traits::Saved>(snapshot));
+            watched.compact(snapshot.last_included);
+            watched.sync();
+        };
+    }
 
     void register_transition_state(const typename Traits::Id& id, TransitionState state) {
         inner_->register_transition_state(id, state);
@@ -60,6 +78,7 @@ class BufferedMachine {
         } else {
             Given made{at, Traits::begin_snapshot(*inner_, at, membership)};
             if constexpr (Traits::keeps_membership) made.membership = membership;
+            if constexpr (!Traits::streams) keep(made);
             return data_of(made);
         }
     }
@@ -67,9 +86,14 @@ class BufferedMachine {
         return inner_->sync_snapshot();
     }
     std::optional<Held> get_snapshot() {
-        std::optional<Given> own = inner_->get_snapshot();
-        if (!own) return std::nullopt;
-        return Held{own->last_included, data_of(*own), own->membership};
+        if constexpr (Traits::keeps_snapshot) {
+            if (save_) return last_;
+            std::optional<Given> own = inner_->get_snapshot();
+            if (!own) return std::nullopt;
+            return Held{own->last_included, data_of(*own), own->membership};
+        } else {
+            return last_;
+        }
     }
     /// Mimics a starting replica, which passes back the handle that get_snapshot returned.
     void set_snapshot(const Held& snapshot) {
@@ -80,11 +104,26 @@ class BufferedMachine {
             if (given) inner_->set_snapshot(*given);
         } else {
             inner_->set_snapshot(snapshot);
+            keep(snapshot);
         }
         Traits::await_state(*inner_);
     }
 
  private:
+    /// The storage's snapshots may have a membership although the machine's have none.
+    template <class To>
+    static To with_same_content(const auto& snapshot) {
+        To result{snapshot.last_included, snapshot.data};
+        if constexpr (Traits::keeps_membership) result.membership = snapshot.membership;
+        return result;
+    }
+
+    void keep(const Held& snapshot) {
+        const bool is_new = !last_ || last_->last_included != snapshot.last_included;
+        if (save_ && is_new) save_(snapshot);
+        if (save_ || !Traits::keeps_snapshot) last_ = snapshot;
+    }
+
     SnapshotData data_of(const Given& snapshot) {
         if constexpr (Traits::streams) {
             return Streams<S>::copy(*inner_, snapshot);
@@ -95,6 +134,8 @@ class BufferedMachine {
 
     std::unique_ptr<typename Traits::M> inner_;
     LogPosition next_;
+    std::optional<Held> last_;  // Unless the machine's get_snapshot is used.
+    std::function<void(const Held&)> save_;
 };
 
 template <class S>
@@ -134,6 +175,18 @@ auto open_buffered(Open open) {
     } else {
         return open;
     }
+}
+
+/// Wraps a function that opens a Storage, so that it returns a new machine that uses the Storage.
+template <class S, class Open>
+auto open_with_storage(Open open) {
+    return [open](auto& place) mutable -> std::unique_ptr<BufferedMachine<S>> {
+        std::shared_ptr storage = open(place);
+        if (!storage) return nullptr;
+        auto machine = std::make_unique<BufferedMachine<S>>(new_machine<S>());
+        machine->keep_snapshots_in(std::move(storage));
+        return machine;
+    };
 }
 
 }  // namespace little_raft::testing::detail

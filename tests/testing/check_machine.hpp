@@ -40,7 +40,8 @@ std::string divergence(const std::vector<typename SubjectTraits<S>::T>& transiti
                    "as on a follower";
         if constexpr (Traits::snapshotting) {
             if (i % 2 == 0) create_snapshot<S>(*busy, {Term{1}, Index{i + 1}}, {});
-            if (i % 3 == 0) static_cast<void>(busy->get_snapshot());
+            if constexpr (Traits::keeps_snapshot)
+                if (i % 3 == 0) static_cast<void>(busy->get_snapshot());
         }
         if (!Traits::equal(*plain, *busy))
             return where +

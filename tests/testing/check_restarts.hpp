@@ -1,5 +1,5 @@
 // The contract of a machine's own files: after a crash they hold its last snapshot and, if it keeps
-// its state, a state together with its position.
+// its state, a state together with its position. A Storage may hold the snapshot in its place.
 #pragma once
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -27,11 +28,12 @@ namespace detail {
 template <class S, class Medium>
 class RestartTrial {
  public:
-    explicit RestartTrial(Medium& medium) : medium_(medium) {}
+    RestartTrial(Medium& medium, typename Medium::Image initial)
+        : medium_(medium), initial_(std::move(initial)) {}
 
     /// What is wrong; empty: nothing. Each seed is a call of the machine.
     std::string run(const std::vector<std::uint64_t>& seeds) {
-        Place place = medium_.make(Image{});
+        Place place = medium_.make(initial_);
         std::string fault = drive(place, seeds);
         medium_.drop(place);
         return fault;
@@ -67,7 +69,7 @@ class RestartTrial {
 
     std::string drive(Place& place, const std::vector<std::uint64_t>& seeds) {
         random_ = Random(seeds.empty() ? 0 : ~seeds.front());
-        std::string fault = recover(Image{});
+        std::string fault = recover(initial_);
         if (!fault.empty()) return "on an empty disk, " + fault;
         auto machine = medium_.open(place);
         for (std::uint64_t seed : seeds) {
@@ -233,6 +235,7 @@ class RestartTrial {
     }
 
     Medium& medium_;
+    Image initial_;  // The files before the first start.
     std::vector<typename Traits::T> log_;
     Index promised_;               // The latest snapshot that the machine has called durable.
     Index installed_;              // The latest that it was given.
@@ -244,7 +247,8 @@ class RestartTrial {
 };
 
 template <class S, class Medium>
-Check check_restarts_in(Medium& medium, ContractSettings settings) {
+Check check_restarts_in(Medium& medium, const typename Medium::Image& initial,
+                        ContractSettings settings) {
     using Trial = RestartTrial<S, Medium>;
     static_assert(SubjectTraits<S>::keeps_own_state || SubjectTraits<S>::snapshotting,
                   "little_raft: check_restarts requires a state machine that persists its own "
@@ -259,7 +263,7 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
             seeds.push_back(random.next());
         std::string text;
         auto fails = [&](const std::vector<std::uint64_t>& calls) {
-            Trial trial(medium);
+            Trial trial(medium, initial);
             std::string fault = trial.run(calls);
             crashes += trial.crashes();
             has_tested = has_tested || trial.has_saved_a_change();
@@ -273,30 +277,53 @@ Check check_restarts_in(Medium& medium, ContractSettings settings) {
     return passed_check("check_restarts", has_tested, std::to_string(crashes) + " crashes");
 }
 
+/// `Opened` is what `open` returns a pointer to: the machine, or a Storage that saves its
+/// snapshots.
+template <class S, template <class> class Medium, class Opened, class Open>
+Check check_restarts_of(Open open, ContractSettings settings, const auto&... medium_arguments) {
+    using Traits = SubjectTraits<S>;
+    Traits::check();
+    if constexpr (Traits::template saves_snapshots_in<Opened>) {
+        auto open_machine = open_with_storage<S>(open);
+        Medium<decltype(open_machine)> medium(open_machine, medium_arguments...);
+        return check_restarts_in<BufferedSubject<S>>(medium, image_of_new_log<S>(medium), settings);
+    } else {
+        static_assert(!Traits::snapshotting || Traits::keeps_snapshot,
+                      "little_raft: a state machine without get_snapshot has no files, so give "
+                      "check_restarts a function that opens a Storage with save_raft_snapshot");
+        auto open_machine = open_buffered<S>(open);
+        Medium<decltype(open_machine)> medium(open_machine, medium_arguments...);
+        return check_restarts_in<Buffered<S>>(medium, {}, settings);
+    }
+}
+
+template <class Open, class Place>
+using OpenedBy = std::remove_reference_t<decltype(*std::declval<Open&>()(std::declval<Place&>()))>;
+
 }  // namespace detail
 
 /// A machine must find in its files what a replica counts on after a crash: the last snapshot that
 /// it called durable, or a later one. If it keeps its own state, that must be the state of the
-/// position that it reports. `open(directory)` gives a std::unique_ptr to your machine.
+/// position that it reports. `open(directory)` gives a std::unique_ptr to your machine, or to your
+/// Storage if that SavesRaftSnapshots for the machine.
 ///
 /// It sees what the end of the process leaves between two calls. For crashes inside a call, and for
 /// power losses, see check_restarts_on_memory_disk.
 template <class S, class Open>
 Check check_restarts(Open open, const StorageSettings& settings = {}) {
-    detail::SubjectTraits<S>::check();
-    detail::DirectoryMedium medium(detail::open_buffered<S>(open), settings.parent);
-    return detail::check_restarts_in<detail::Buffered<S>>(medium, settings.contract);
+    using Opened = detail::OpenedBy<Open, const std::filesystem::path>;
+    return detail::check_restarts_of<S, detail::DirectoryMedium, Opened>(open, settings.contract,
+                                                                         settings.parent);
 }
 
 /// Like check_restarts, but also with power losses and crashes inside calls, including the
 /// machine's start and its destructor. `open(MemoryDisk&)` returns a std::unique_ptr to your
-/// machine. The machine must use that disk only while the kit calls it, and not from another
+/// machine or Storage. It must use that disk only while the kit calls it, and not from another
 /// thread.
 template <class S, class Open>
 Check check_restarts_on_memory_disk(Open open, ContractSettings settings = {.length = 12}) {
-    detail::SubjectTraits<S>::check();
-    detail::MemoryMedium medium(detail::open_buffered<S>(open));
-    return detail::check_restarts_in<detail::Buffered<S>>(medium, settings);
+    using Opened = detail::OpenedBy<Open, MemoryDisk>;
+    return detail::check_restarts_of<S, detail::MemoryMedium, Opened>(open, settings);
 }
 
 }  // namespace little_raft::testing

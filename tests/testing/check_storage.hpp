@@ -1,12 +1,14 @@
 // The contract of a Storage: it keeps its promises through crashes.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -22,7 +24,40 @@ namespace little_raft::testing {
 namespace detail {
 
 template <class S>
-using Stored = StoredState<typename SubjectTraits<S>::T, typename SubjectTraits<S>::Config>;
+struct Stored : StoredState<typename SubjectTraits<S>::T, typename SubjectTraits<S>::Config> {
+    std::optional<typename SubjectTraits<S>::Saved> snapshot = {};  ///< If the Storage saves them.
+};
+
+template <class S, class Medium>
+inline constexpr bool creates_log_in = SubjectTraits<S>::template creates_log<
+    std::remove_reference_t<decltype(Medium::argument(std::declval<typename Medium::Place&>()))>>;
+
+/// The files with which a new replica starts: none, or those of the subject's raft_create_log.
+template <class S, class Medium>
+typename Medium::Image image_of_new_log(Medium& medium) {
+    auto place = medium.make({});
+    if constexpr (creates_log_in<S, Medium>) S::raft_create_log(Medium::argument(place));
+    auto image = medium.image(place);
+    medium.drop(place);
+    return image;
+}
+
+template <class S, class Saved = typename SubjectTraits<S>::Saved>
+bool same_snapshot(const std::optional<Saved>& a, const std::optional<Saved>& b) {
+    if (!a || !b) return !a && !b;
+    return a->last_included == b->last_included && same(a->membership, b->membership) &&
+           same_data<S>(a->data, b->data);
+}
+
+/// A snapshot of the state that the log's transitions produce.
+template <class S>
+typename SubjectTraits<S>::Saved draw_snapshot(const Stored<S>& stored, LogPosition at,
+                                               Random& random) {
+    const auto machine = machine_after<S>(detail::transitions_in(stored.entries));
+    typename SubjectTraits<S>::Saved snapshot{at, {}, draw_config<S>(random)};
+    snapshot.data = SubjectTraits<S>::begin_snapshot(*machine, at, snapshot.membership);
+    return snapshot;
+}
 
 template <class S>
 bool same_stored(const Stored<S>& a, const Stored<S>& b) {
@@ -41,15 +76,19 @@ std::string show_stored(const Stored<S>& stored) {
 /// One call of a Storage that changes it.
 template <class S>
 struct StorageCall {
-    enum Kind { save_vote, append, compact };
+    enum Kind { save_vote, append, compact, save_snapshot };
     Kind kind;
     Term term = {};
     std::optional<ReplicaId> vote = {};
     Index first = {};
     std::vector<typename SubjectTraits<S>::LogEntry> entries = {};
     LogPosition last_included = {};
+    std::optional<typename SubjectTraits<S>::Saved> snapshot = {};
 
+    template <bool saves_snapshots>
     void make(auto& storage) const {
+        if constexpr (saves_snapshots)
+            if (kind == save_snapshot) storage.save_raft_snapshot(*snapshot);
         if (kind == save_vote) storage.save_vote(term, vote);
         if (kind == append) storage.append(first, entries);
         if (kind == compact) storage.compact(last_included);
@@ -58,6 +97,8 @@ struct StorageCall {
     std::string show() const {
         if (kind == append)
             return "append at " + std::to_string(first.value) + ": " + show_entries<S>(entries);
+        if (kind == save_snapshot)
+            return "save_raft_snapshot up to " + show_position(snapshot->last_included);
         if (kind == compact) return "compact up to " + show_position(last_included);
         return "save_vote: term " + std::to_string(term.value) + ", vote " +
                (vote ? std::to_string(vote->value) : "none");
@@ -69,6 +110,8 @@ struct StorageCall {
         if (kind == save_vote) {
             state.term = term;
             state.voted_for = vote;
+        } else if (kind == save_snapshot) {
+            state.snapshot = snapshot;
         } else if (kind == append) {
             // What it replaces is gone before any of it is there, or the log would be of two minds.
             std::uint64_t kept = first - state.last_included.index - 1;
@@ -92,7 +135,7 @@ struct StorageCall {
 };
 
 /// What a replica in this state may write in one poll.
-template <class S>
+template <class S, bool saves_snapshots>
 std::vector<StorageCall<S>> draw_poll(const Stored<S>& before, Random& random,
                                       std::uint64_t& number) {
     using Call = StorageCall<S>;
@@ -121,7 +164,13 @@ std::vector<StorageCall<S>> draw_poll(const Stored<S>& before, Random& random,
             std::uint64_t count = 1 + random.below(held);
             at = {before.entries[static_cast<std::size_t>(count - 1)].term, base.index + count};
         }
-        add({.kind = Call::compact, .last_included = at});
+        if constexpr (saves_snapshots)
+            if (!before.snapshot || before.snapshot->last_included.index < at.index)
+                add({.kind = Call::save_snapshot,
+                     .snapshot = draw_snapshot<S>(before, at, random)});
+        // A replica may keep the entries that its snapshot covers.
+        if (!saves_snapshots || !random.one_in(4))
+            add({.kind = Call::compact, .last_included = at});
     }
     if (calls.empty() || !random.one_in(4)) {
         const Stored<S>& now = states.back();
@@ -152,14 +201,27 @@ class StorageTrial {
     using Place = typename Medium::Place;
     using Image = typename Medium::Image;
     using Pointer = decltype(std::declval<Medium&>().open(std::declval<Place&>()));
+    static constexpr bool saves_snapshots = SubjectTraits<S>::template saves_snapshots_in<
+        std::remove_reference_t<decltype(*std::declval<Pointer&>())>>;
 
-    explicit StorageTrial(Medium& medium) : medium_(medium) {}
+    explicit StorageTrial(Medium& medium)
+        : medium_(medium), new_log_(image_of_new_log<S>(medium)) {}
+
+    /// A storage whose log is created in a step of its own must not also open without that step.
+    bool opens_without_log() {
+        if (!creates_log_in<S, Medium>) return false;
+        Place place = medium_.make(Image{});
+        const bool opens = load(place).state.has_value();
+        medium_.drop(place);
+        return opens;
+    }
 
     /// What is wrong; empty: nothing. Each seed is a poll.
     std::string run(const std::vector<std::uint64_t>& seeds) {
         trace_.clear();
         number_ = 0;
-        Place place = medium_.make(Image{});
+        snapshots_ = {std::nullopt};
+        Place place = medium_.make(new_log_);
         std::string fault = drive(place, seeds);
         medium_.drop(place);
         return fault;
@@ -185,7 +247,11 @@ class StorageTrial {
         auto error = thrown_by([&] {
             loaded.storage =
                 Watch::call("the Storage's open()", [&] { return medium_.open(place); });
-            if (loaded.storage) loaded.state = WatchedStorage(*loaded.storage).load();
+            if (!loaded.storage) return;
+            State state{WatchedStorage(*loaded.storage).load()};
+            if constexpr (saves_snapshots)
+                WatchedStorage(*loaded.storage).load_raft_snapshot(state.snapshot);
+            loaded.state = std::move(state);
         });
         if (!loaded.state) loaded.refusal = error.value_or("open returned a null pointer");
         return loaded;
@@ -198,7 +264,7 @@ class StorageTrial {
             if (!same_stored<S>(*loaded.state, state)) continue;
             if (change_.empty())
                 change_ = changed_transition<S>(state.entries, loaded.state->entries);
-            return {};
+            return saves_snapshots ? compare_snapshot(*loaded.state, legal) : "";
         }
         std::string text = "it loaded\n" + show_stored<S>(*loaded.state) +
                            "but should have loaded\n" + show_stored<S>(legal.front());
@@ -210,16 +276,33 @@ class StorageTrial {
         return change.empty() ? text : text + "In that log, " + change + '\n';
     }
 
+    /// The snapshot may be ahead of the log or behind it, but must cover what the log has dropped.
+    static std::string compare_snapshot(const State& loaded, const std::vector<State>& legal) {
+        const LogPosition at = loaded.snapshot ? loaded.snapshot->last_included : LogPosition{};
+        const std::string text = loaded.snapshot
+                                     ? "it loaded a snapshot up to entry " + show_position(at)
+                                     : "it loaded no snapshot";
+        if (at.index < loaded.last_included.index)
+            return text + ", although its log was compacted up to entry " +
+                   show_position(loaded.last_included) + '\n';
+        for (const State& state : legal)
+            if (same_snapshot<S>(loaded.snapshot, state.snapshot)) return {};
+        return text + ", which is neither the one at the last sync nor a later one\n";
+    }
+
     std::string drive(Place& place, const std::vector<std::uint64_t>& seeds) {
         Loaded live;
         std::vector<State> moments{State{}};
         Random opening(seeds.empty() ? 0 : ~seeds.front());
         std::string fault = open(place, live, moments, opening);
+        if (!live.state && !creates_log_in<S, Medium>)
+            fault += "If its log must be created first, give the subject a raft_create_log.\n";
         if (!fault.empty()) return "on an empty disk, " + fault;
         std::vector<Image> synced;
         for (std::uint64_t seed : seeds) {
             Random random(seed);
-            for (const auto& call : draw_poll<S>(moments.back(), random, number_)) {
+            for (const auto& call :
+                 draw_poll<S, saves_snapshots>(moments.back(), random, number_)) {
                 fault = make_call(place, WatchedStorage(*live.storage), call, moments, random);
                 if (!fault.empty()) return fault;
             }
@@ -232,6 +315,7 @@ class StorageTrial {
             }
             fault = sync(place, WatchedStorage(*live.storage), moments, random);
             if (fault.empty()) fault = damage(synced, medium_.image(place), moments, random);
+            if (fault.empty() && moments.back().snapshot) fault = damage_snapshot(place, random);
             if (!fault.empty()) return fault;
             synced.push_back(medium_.image(place));
         }
@@ -283,8 +367,9 @@ class StorageTrial {
                           std::vector<State>& moments, Random& random) {
         note(call.show());
         medium_.before_call(place);
-        call.make(storage);
+        call.template make<saves_snapshots>(storage);
         call.add_moments(moments);
+        if (call.snapshot) snapshots_.push_back(call.snapshot);
         for (auto& crash : medium_.crashes(place, random)) {
             std::string fault = recover(crash.second, moments, random);
             if (!fault.empty()) return "when " + crash.first + ", " + fault;
@@ -343,8 +428,8 @@ class StorageTrial {
         std::vector<State> moments = found;
         WatchedStorage storage(*again.storage);
         std::string calls;
-        for (const auto& call : draw_poll<S>(found.back(), random, number_)) {
-            call.make(storage);
+        for (const auto& call : draw_poll<S, saves_snapshots>(found.back(), random, number_)) {
+            call.template make<saves_snapshots>(storage);
             call.add_moments(moments);
             calls += "    " + call.show() + "\n";
         }
@@ -394,9 +479,33 @@ class StorageTrial {
         return {};
     }
 
+    /// Any file may hold the snapshot, so each has a bit flipped in turn. The storage may refuse to
+    /// open, and a replica notices a missing snapshot, but nothing would notice an altered one.
+    std::string damage_snapshot(const Place& intact, Random& random) {
+        for (const auto& [name, bytes] : Medium::files(medium_.image(intact))) {
+            if (bytes.empty()) continue;
+            Image image = medium_.image(intact);
+            const std::size_t at = random.index(bytes.size());
+            Medium::flip(image, name, at, static_cast<unsigned>(random.below(8)));
+            ++damaged_;
+            Place place = medium_.make(image);
+            const std::optional<State> state = load(place).state;
+            medium_.drop(place);
+            const auto is_loaded = [&](const auto& saved) {
+                return same_snapshot<S>(state->snapshot, saved);
+            };
+            if (state && std::none_of(snapshots_.begin(), snapshots_.end(), is_loaded))
+                return "byte " + std::to_string(at) + " of " + name +
+                       " was corrupted, and the storage loaded an altered snapshot\n";
+        }
+        return {};
+    }
+
     void note(const std::string& what) { trace_ += "    " + what + "\n"; }
 
     Medium& medium_;
+    Image new_log_;
+    std::vector<decltype(State::snapshot)> snapshots_;  // All that this run has saved.
     std::uint64_t number_ = 0;
     std::uint64_t crashes_ = 0;
     std::uint64_t damaged_ = 0;
@@ -410,6 +519,11 @@ Check check_storage_in(Medium& medium, ContractSettings settings) {
     SubjectTraits<S>::check();
     Watch watch;
     StorageTrial<S, Medium> trial(medium);
+    if (trial.opens_without_log())
+        return {false,
+                "The storage violates its contract: it opened an empty disk, although "
+                "raft_create_log had not been called. A replica on an unmounted volume would vote "
+                "with an empty log.\n"};
     Random random(settings.seed);
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         std::vector<std::uint64_t> seeds;
@@ -449,6 +563,8 @@ struct StorageSettings {
 /// cut, and what is written later is not lost behind them; and damage to what was synced is not
 /// loaded as a shorter log. `open(directory)` gives a std::unique_ptr to your Storage; a null
 /// pointer, or an exception from it or from load(), is a refusal, allowed for damaged files alone.
+/// A Storage that SavesRaftSnapshots must also keep the snapshot that its log relies on, unaltered.
+/// If the log has to be created before it can be opened, give the subject a `raft_create_log`.
 ///
 /// It sees from outside what a crash of the process leaves, and makes of it what a power loss may
 /// leave of the call that was under way. It cannot see whether sync() reached the disk itself, nor

@@ -42,7 +42,7 @@ class DirectoryMedium {
     using Image = Files;
     static constexpr bool loses_power = false;
 
-    DirectoryMedium(Open open, const std::filesystem::path& parent) : open_(open) {
+    DirectoryMedium(Open opener, const std::filesystem::path& parent) : open_(opener) {
         for (std::uint64_t n = 0; root_.empty(); ++n) {
             auto candidate = parent / ("little_raft_contracts_" + std::to_string(n));
             if (std::filesystem::create_directory(candidate)) root_ = candidate;
@@ -55,7 +55,9 @@ class DirectoryMedium {
         std::filesystem::remove_all(root_, ignored);
     }
 
-    auto open(Place& place) { return open_(std::as_const(place)); }
+    /// What the user's functions are given for a place.
+    static const Place& argument(Place& place) { return place; }
+    auto open(Place& place) { return open_(argument(place)); }
 
     Place make(const Image& image) {
         Place place = root_ / std::to_string(++places_);
@@ -232,9 +234,10 @@ class MemoryMedium {
     using Image = MemoryDisk;
     static constexpr bool loses_power = true;
 
-    explicit MemoryMedium(Open open) : open_(open) {}
+    explicit MemoryMedium(Open opener) : open_(opener) {}
 
-    auto open(Place& place) { return open_(*place); }
+    static MemoryDisk& argument(Place& place) { return *place; }
+    auto open(Place& place) { return open_(argument(place)); }
     Place make(const Image& image) { return std::make_unique<MemoryDisk>(image); }
     void drop(const Place&) {}
     Image image(const Place& place) const { return *place; }

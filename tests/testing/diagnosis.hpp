@@ -69,9 +69,10 @@ class Diagnosis {
             }
             return "create_snapshot omits part of the state, or set_snapshot does not restore "
                    "it. " +
-                   given +
-                   " A fresh state machine also reaches a wrong state from that snapshot. Also "
-                   "check that get_snapshot returns the saved data rather than the current state.";
+                   given + " A fresh state machine also reaches a wrong state from that snapshot." +
+                   (Traits::keeps_snapshot ? " Also check that get_snapshot returns the saved data "
+                                             "rather than the current state."
+                                           : "");
         } else {
             return "a snapshot is not saved, transferred or restored completely. " + given;
         }

@@ -65,7 +65,9 @@ struct OwnStorage<S, true> {
         power_lost.resize(replicas);
         for (std::size_t i = 0; i < replicas; ++i) {
             std::filesystem::create_directory(live(i));
-            std::filesystem::create_directory(synced(i));
+            if constexpr (SubjectTraits<S>::template creates_log<const std::filesystem::path>)
+                S::raft_create_log(live(i));
+            replace(synced(i), live(i));
         }
     }
     std::filesystem::path live(std::size_t i) const { return root / std::to_string(i + 1); }

@@ -355,8 +355,11 @@ auto SimulatedMachine<S, true>::get_snapshot() -> std::optional<Saved> {
     std::optional<Saved> snapshot = this->saved;
     const auto& process = this->shared->nodes[this->node];
     if (streams || !snapshot || process.booting || process.dead) return snapshot;
-    auto own = this->machine->get_snapshot();
-    if (own && own->last_included == snapshot->last_included) snapshot->data = std::move(own->data);
+    if constexpr (SubjectTraits<S>::keeps_snapshot) {
+        auto own = this->machine->get_snapshot();
+        if (own && own->last_included == snapshot->last_included)
+            snapshot->data = std::move(own->data);
+    }
     return snapshot;
 }
 
@@ -546,7 +549,7 @@ bool SimulatedMachine<S, true>::append_chunk(SnapshotData& received, const Chunk
 template <class S>
 void SimulatedMachine<S, true>::note_saved() {
     this->saved_bytes = little_raft::detail::size_in_chunks(this->saved->data);
-    check_saved();
+    if constexpr (SubjectTraits<S>::keeps_snapshot) check_saved();
     if constexpr (streams) {
         auto own = this->machine->get_snapshot();
         if (!own) return;

@@ -28,6 +28,8 @@
 // - `encode(message)` and `decode(text)`, an optional message: each message takes this way.
 // - `using Storage` and `open(directory)`, a std::unique_ptr<Storage>: your own disk. It is opened
 //   again after each crash; after a power loss the directory is as it was at the last sync or load.
+// - `raft_create_log(directory)`: makes the empty log of a Storage that refuses to open without
+//   one. For the checks on a MemoryDisk, it takes a `MemoryDisk&` instead.
 // - `invariant(machine)`: a text that says what is wrong with it; empty: nothing.
 // - `show(transition)`: for people. Left out, the members of a plain struct, or else its id.
 // - `show(machine)`: for people, who then see which state is wrong, and how.
@@ -120,6 +122,7 @@ struct SubjectTraits {
     /// Whether the machine keeps the membership with its snapshots; otherwise the kit does.
     static constexpr bool keeps_membership = members_change && Snapshotting<M, Membership>;
     static constexpr bool snapshotting = Snapshotting<M> || keeps_membership;
+    static constexpr bool keeps_snapshot = snapshotting && little_raft::detail::KeepsSnapshot<M>;
     static constexpr bool has_sizes = requires(const T& transition) { transition.get_size(); };
     static constexpr bool tells_time = requires { requires S::raft_clock; };
     static constexpr bool keeps_events = requires { requires S::raft_events; };
@@ -183,6 +186,16 @@ struct SubjectTraits {
     };
     static constexpr bool stores = requires(const std::filesystem::path& directory) {
         { S::open(directory) } -> std::same_as<std::unique_ptr<typename S::Storage>>;
+    };
+    /// Whether a replica leaves the machine's snapshots to this Storage.
+    template <class Storage>
+    static constexpr bool saves_snapshots_in =
+        snapshotting && !background && !streams && !keeps_own_state &&
+        SavesRaftSnapshots<Storage, D, Config>;
+    /// `Place` is a const path or a MemoryDisk.
+    template <class Place>
+    static constexpr bool creates_log = requires(Place& place) {
+        S::raft_create_log(place);
     };
     /// Whether some schedules are run on disks that sync meanwhile.
     static constexpr bool async_disk = !stores && requires { requires S::async_disk; };

@@ -115,6 +115,14 @@ class WatchedStorage {
     void compact(LogPosition last_included) {
         Watch::call("the Storage's compact()", [&] { storage_.compact(last_included); });
     }
+    void save_raft_snapshot(const auto& snapshot) {
+        Watch::call("the Storage's save_raft_snapshot()",
+                    [&] { storage_.save_raft_snapshot(snapshot); });
+    }
+    void load_raft_snapshot(auto& snapshot) {
+        Watch::call("the Storage's load_raft_snapshot()",
+                    [&] { storage_.load_raft_snapshot(snapshot); });
+    }
     /// One that syncs in the background is asked again, as a replica does.
     bool sync() {
         return Watch::call("the Storage's sync()", [&] {
