@@ -1,18 +1,27 @@
-// A Storage in one file: term, vote and log survive a crash of the process and a power loss.
+// A Storage in one directory: term, vote, log and snapshot survive a crash and a power loss.
 //
-//     little_raft::Directory directory("data1");  // this replica's own
+//     little_raft::Directory directory("data1");          // this replica's own
+//     little_raft::FileStorage<Put>::create(directory);   // only once, before its first start
+//
 //     little_raft::FileStorage<Put> storage(directory);
 //     little_raft::Replica replica{id, peers, network, machine, storage};
 //
 // The constructors throw std::runtime_error if the directory is in use or cannot be read, or if the
-// log is damaged. If a write fails later, sync() returns false, and the replica stops with a fault.
+// log is missing, damaged or of another type. load_raft_snapshot() does the same for the snapshot.
+// If a write fails later, sync() returns false, and the replica stops with a fault.
 //
 // The file `log` is a list of records, each with a checksum. A power loss may tear the end of the
 // file if it was not synced yet; such an end is cut off. Each record says how much of the file was
 // synced before it. If a record before that mark is unreadable, the file was damaged, not torn.
+// Each sync is followed by a record that changes nothing, so that the last writes get a mark too.
 //
-// Copy this file and encoding.hpp next to little_raft.hpp. It needs a POSIX system. It syncs in the
-// replica's thread (see syncs_beside.hpp), and compact() writes the rest of the log anew.
+// The other files hold one record each, and are replaced as a whole: `log.snapshot`, `log.owner`
+// with the replica's id, and `log.types` and `log.snapshot.types` with the layouts of the stored
+// types. Releases before 0.8.0 neither wrote nor read them.
+//
+// Copy this file and encoding.hpp next to little_raft.hpp. It needs a POSIX system. Once the
+// replica runs, only sync() waits for the disk (see syncs_beside.hpp). After a compact(), it writes
+// the rest of the log anew.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_FILE_STORAGE_HPP
@@ -23,8 +32,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <system_error>
@@ -51,8 +62,10 @@ class Directory {
         ::close(directory_);
     }
 
+    /// Returns no bytes if there is no such file.
     std::string read(const std::string& name) {
         std::lock_guard lock(mutex_);
+        if (::access((path_ / name).c_str(), F_OK) != 0 && errno == ENOENT) return {};
         std::string bytes;
         char buffer[65536];
         for (ssize_t n = 1; n > 0; bytes.append(buffer, static_cast<std::size_t>(n))) {
@@ -137,7 +150,7 @@ class Directory {
 };
 
 /// Replaces a file durably: after a crash, the directory has the old file or the new one, complete.
-/// State machines can save their snapshots with it. Returns false if it failed.
+/// Returns false if it failed.
 bool replace_file(auto& directory, const std::string& name, std::string_view bytes) {
     directory.truncate(name + ".new", 0);  // A crash may have left one.
     directory.append(name + ".new", bytes);
@@ -146,36 +159,244 @@ bool replace_file(auto& directory, const std::string& name, std::string_view byt
     return directory.sync_directory();
 }
 
-/// T needs a fields(); see encoding.hpp. The stored log is kept in memory, too, for compact().
+namespace file_storage_detail {
+
+struct Record {
+    std::uint64_t synced;  // How much of the file was synced when this was written.
+    std::string_view body;
+};
+inline constexpr std::size_t header_size = 4 * sizeof(std::uint64_t);
+
+/// FNV-1a. Two texts that differ in one byte have different ones.
+inline std::uint64_t checksum(std::string_view text) {
+    std::uint64_t sum = 0xcbf29ce484222325;
+    for (char c : text) sum = (sum ^ static_cast<unsigned char>(c)) * 0x100000001b3;
+    return sum;
+}
+
+/// Encodes a value behind a blank header, which seal() fills in.
+std::string draft(const auto& value) {
+    Writer record;
+    record.bytes.reserve(header_size + 128);  // Most records fit.
+    record.bytes.resize(header_size);
+    record(value);
+    return std::move(record.bytes);
+}
+
+inline std::string seal(std::string record, std::uint64_t synced = 0) {
+    const std::string_view body = std::string_view(record).substr(header_size);
+    const std::uint64_t header[] = {body.size(), synced, checksum(body)};
+    std::memcpy(record.data(), header, sizeof(header));
+    const std::uint64_t header_sum = checksum({record.data(), sizeof(header)});
+    std::memcpy(record.data() + sizeof(header), &header_sum, sizeof(header_sum));
+    return record;
+}
+
+inline std::optional<Record> record_at(std::string_view log, std::size_t at) {
+    Reader header{log.substr(at)};
+    std::uint64_t size = 0, synced = 0, body_sum = 0, header_sum = 0;
+    header(size, synced, body_sum, header_sum);
+    if (!header.good || size > header.bytes.size()) return std::nullopt;
+    if (header_sum != checksum(log.substr(at, header_size - sizeof(header_sum))))
+        return std::nullopt;
+    Record record{synced, header.bytes.substr(0, static_cast<std::size_t>(size))};
+    if (body_sum != checksum(record.body)) return std::nullopt;
+    return record;
+}
+
+/// Reads a file that holds one record. Returns nothing if there is no such file.
+template <class X>
+std::optional<X> read_value(auto& disk, const std::string& name) {
+    const std::string bytes = disk.read(name);
+    if (bytes.empty()) return std::nullopt;
+    const std::optional<Record> record = record_at(bytes, 0);
+    if (!record) throw std::runtime_error("the file " + name + " is damaged");
+    std::optional<X> value = decode<X>(record->body);
+    if (!value) throw std::runtime_error("the file " + name + " was written for a different type");
+    return value;
+}
+
+/// How a type is encoded. A path such as "value.2.0" selects a field, and then a part of that
+/// field. Nested structs add no level, because they add no bytes.
+struct Layout {
+    std::map<std::string, std::string> kinds;                      // By path.
+    std::map<std::string, std::vector<std::string>> alternatives;  // The names in each variant.
+
+    bool operator==(const Layout&) const = default;
+    friend void fields(auto& bytes, Layout& layout) { bytes(layout.kinds, layout.alternatives); }
+
+    /// Says why this type would misread what `stored` has written, if it would. A variant may gain
+    /// alternatives at its end. Only a name that has moved is a conflict, so neither a renamed type
+    /// nor a compiler that spells names differently causes one.
+    std::optional<std::string> conflict_with(const Layout& stored) const {
+        for (const auto& [path, old_names] : stored.alternatives) {
+            if (!alternatives.contains(path)) continue;
+            const std::vector<std::string>& names = alternatives.at(path);
+            for (std::size_t i = 0; i < old_names.size(); ++i) {
+                const bool stays = i < names.size() && names[i] == old_names[i];
+                if (!stays && std::count(names.begin(), names.end(), old_names[i]) > 0)
+                    return old_names[i] + " has moved within its variant";
+            }
+        }
+        for (const auto& [path, kind] : stored.kinds)
+            if (kinds.contains(path) && kinds.at(path) != kind)
+                return path + " was " + kind + ", and is now " + kinds.at(path);
+        return std::nullopt;
+    }
+};
+
+template <class X>
+std::string name_of() {
+    const std::string_view signature = __PRETTY_FUNCTION__;
+    const std::string_view rest = signature.substr(signature.find("X = ") + 4);
+    return std::string(rest.substr(0, rest.find_first_of(";]")));
+}
+
+/// Finds the Layout of a type by passing itself to fields(). Its cases are those of Writer.
+class LayoutInspector : public encoding_detail::Inspector {
+ public:
+    template <class X>
+    static Layout layout_of() {
+        Layout layout;
+        LayoutInspector(layout, {}, {}).add_part<X>("value");
+        return layout;
+    }
+
+    void operator()(const auto&... values) { (add(values), ...); }
+
+ private:
+    LayoutInspector(Layout& layout, std::string path, std::vector<std::string> outer)
+        : layout_(&layout), path_(std::move(path)), outer_(std::move(outer)) {}
+
+    template <class X>
+    void add(const X& value) {
+        if constexpr (encoding_detail::ListsFields<X>) {
+            encoding_detail::check_members(const_cast<X&>(value));
+            fields(*this, const_cast<X&>(value));
+        } else {
+            add_field("a custom encoding");
+        }
+    }
+    template <Number N>
+    void add(const N&) {
+        const std::string bits = std::to_string(8 * sizeof(N));
+        if (std::is_same_v<N, bool>)
+            add_field("bool");
+        else if (std::is_same_v<N, char>)  // Its sign depends on the platform.
+            add_field("char");
+        else if (std::is_enum_v<N>)
+            add_field("enum" + bits);
+        else if (std::is_floating_point_v<N>)
+            add_field("float" + bits);
+        else
+            add_field((std::is_signed_v<N> ? "int" : "uint") + bits);
+    }
+    void add(const encoding_detail::Omitted&) {}
+    void add(const Time&) { add_field("time"); }
+    void add(const std::string&) { add_field("string"); }
+    template <class X>
+    void add(const std::vector<X>&) {
+        add_field<X>("vector");
+    }
+    template <class K, class V>
+    void add(const std::map<K, V>&) {
+        add_field<K, V>("map");
+    }
+    template <class X>
+    void add(const std::optional<X>&) {
+        add_field<X>("optional");
+    }
+    template <class... Xs>
+    void add(const std::variant<Xs...>&) {
+        layout_->alternatives[add_field<Xs...>("variant")] = {name_of<Xs>()...};
+    }
+
+    /// Returns the path of the field.
+    template <class... Parts>
+    std::string add_field(const std::string& kind) {
+        std::string path = path_ + '.' + std::to_string(count_++);
+        layout_->kinds[path] = kind;
+        [[maybe_unused]] int part = 0;
+        (add_part<Parts>(path + '.' + std::to_string(part++)), ...);
+        return path;
+    }
+
+    template <class X>
+    void add_part(const std::string& path) {
+        if (std::count(outer_.begin(), outer_.end(), name_of<X>()) > 0) return;
+        LayoutInspector part(*layout_, path, outer_);
+        part.outer_.push_back(name_of<X>());
+        part.add(*std::make_unique<X>());
+        layout_->kinds[path] = std::to_string(part.count_) + " fields";
+    }
+
+    Layout* layout_;
+    std::string path_;
+    std::vector<std::string> outer_;  // The types around this part, since one may contain itself.
+    int count_ = 0;
+};
+
+}  // namespace file_storage_detail
+
+/// T and the state machine's SnapshotData need a fields(); see encoding.hpp. The stored log is kept
+/// in memory, too, for compact().
 template <class T, class Config = Noop, class Disk = Directory>
 class FileStorage {
  public:
-    explicit FileStorage(Disk& disk) : disk_(&disk) {
-        std::string log = disk_->read("log");
-        while (auto record = record_at(log, size_)) {
-            auto change = decode<Change>(record->body);
-            if (!change)
+    /// Makes the empty log of a new replica, and throws if the directory has been used before.
+    /// Safety: call it only on an operator's request, never because a log is missing. A replica
+    /// that has lost its log would otherwise vote as if it had acknowledged nothing.
+    static void create(Disk& disk) {
+        for (const char* name : {"log", "log.owner", "log.snapshot"})
+            if (!disk.read(name).empty())
                 throw std::runtime_error(
-                    "the log was written for a different type or format version");
-            apply(std::move(*change));
-            size_ += header_size + record->body.size();
-        }
-        bool damaged = size_ == 0 && !log.empty();  // The first record is never torn.
+                    "cannot create a log: the directory already has the file " + std::string(name));
+        if (!replace_file(disk, "log", to_record(Change{})))
+            throw std::runtime_error("cannot create a log: a write has failed");
+    }
+
+    explicit FileStorage(Disk& disk) : disk_(&disk) {
+        const std::string log = disk_->read("log");
+        if (log.empty())
+            throw std::runtime_error(
+                "the directory has no log. Check that its volume is mounted. Only for a replica "
+                "that has never run, make a log with FileStorage::create");
+        replay(log);
+        bool damaged = size_ == 0;  // The first record is never torn.
         for (std::size_t at = size_; at < log.size() && !damaged; ++at) {
-            auto later = record_at(log, at);
+            auto later = file_storage_detail::record_at(log, at);
             damaged = later && later->synced > size_;
         }
         if (damaged)
             throw std::runtime_error("the log is damaged at byte " + std::to_string(size_));
+        owner_ = file_storage_detail::read_value<ReplicaId>(*disk_, "log.owner");
+        check_layout<T>("log", std::any_of(state_.entries.begin(), state_.entries.end(),
+                                           [](const auto& e) { return e.command.index() == 1; }));
         // What is loaded must be durable, since the replica may promise it to others at once.
-        if (log.empty()) write_anew();
         disk_->truncate("log", size_);
         if (!sync() || !disk_->sync_directory()) throw std::runtime_error("cannot sync the log");
+    }
+
+    /// The first replica that uses the directory becomes its owner.
+    bool claim_for_replica(ReplicaId id) {
+        if (!owner_) replace("log.owner", to_record(owner_.emplace(id)));
+        return owner_ == id;
     }
 
     StoredState<T, Config> load() { return state_; }
     void save_vote(Term term, std::optional<ReplicaId> voted_for) { add(Vote{term, voted_for}); }
     void append(Index first, const std::vector<Entry<T, Config>>& log) { add(Append{first, log}); }
+
+    template <class D>
+    void load_raft_snapshot(std::optional<Snapshot<D, Config>>& snapshot) {
+        auto found = file_storage_detail::read_value<Snapshot<D, Config>>(*disk_, "log.snapshot");
+        check_layout<D>("log.snapshot", found.has_value());
+        snapshot = std::move(found);
+    }
+    template <class D>
+    void save_raft_snapshot(const Snapshot<D, Config>& snapshot) {
+        snapshot_ = file_storage_detail::draft(snapshot);
+    }
 
     void compact(LogPosition last) {
         auto& log = state_.entries;
@@ -183,13 +404,20 @@ class FileStorage {
         bool held = count > 0 && count <= log.size() && log[count - 1].term == last.term;
         log.erase(log.begin(), held ? log.begin() + std::ptrdiff_t(count) : log.end());
         state_.last_included = last;
-        write_anew();
+        needs_rewrite_ = true;
     }
 
+    /// Safety: the snapshot is durable before the log loses the entries that it covers.
     bool sync() {
         works_ = works_ && disk_->sync("log");
-        if (works_) synced_ = size_;
-        return works_;
+        if (snapshot_) replace("log.snapshot", file_storage_detail::seal(std::move(*snapshot_)));
+        snapshot_.reset();
+        if (needs_rewrite_) write_anew();
+        if (!works_) return false;
+        synced_ = size_;
+        if (!is_marked_) add(Vote{state_.term, state_.voted_for});
+        is_marked_ = true;
+        return true;
     }
 
  private:
@@ -205,51 +433,66 @@ class FileStorage {
     };
     using Change = std::variant<StoredState<T, Config>, Vote, Append>;  // A file begins with all.
 
-    struct Record {
-        std::uint64_t synced;  // How much of the file was synced when this was written.
-        std::string_view body;
-    };
-    static constexpr std::size_t header_size = 4 * sizeof(std::uint64_t);
-
-    std::string to_record(const Change& change) const {
-        std::string body = encode(change);
-        Writer header;
-        header.bytes.reserve(header_size + body.size());
-        header(std::uint64_t(body.size()), synced_, checksum(body));
-        header(checksum(header.bytes));
-        return std::move(header.bytes += body);
+    static std::string to_record(const auto& value, std::uint64_t synced = 0) {
+        return file_storage_detail::seal(file_storage_detail::draft(value), synced);
     }
 
-    static std::optional<Record> record_at(std::string_view log, std::size_t at) {
-        Reader header{log.substr(at)};
-        std::uint64_t size = 0, synced = 0, body_sum = 0, header_sum = 0;
-        header(size, synced, body_sum, header_sum);
-        if (!header.good || size > header.bytes.size()) return std::nullopt;
-        if (header_sum != checksum(log.substr(at, header_size - sizeof(header_sum))))
-            return std::nullopt;
-        Record record{synced, header.bytes.substr(0, size)};
-        if (body_sum != checksum(record.body)) return std::nullopt;
-        return record;
+    /// Applies the records up to the first unreadable one. The first record tells whether a 32-bit
+    /// host wrote the log before 0.8.0, in which case the next sync converts it.
+    void replay(std::string_view log) {
+        bool has_short_lengths = false;
+        while (auto record = file_storage_detail::record_at(log, size_)) {
+            if (size_ == 0) has_short_lengths = !encoding_detail::read_all<Change>({record->body});
+            auto change = encoding_detail::read_all<Change>(
+                {.bytes = record->body, .has_short_lengths = has_short_lengths});
+            if (!change)
+                throw std::runtime_error(
+                    "the log was written for a different type or format version");
+            const Vote* vote = std::get_if<Vote>(&*change);
+            const bool is_mark = vote && vote->term == state_.term &&
+                                 vote->voted_for == state_.voted_for && record->synced == size_;
+            is_marked_ = size_ == 0 || is_mark;
+            apply(std::move(*change));
+            size_ += file_storage_detail::header_size + record->body.size();
+        }
+        needs_rewrite_ = has_short_lengths;
     }
 
-    /// FNV-1a. Two texts that differ in one byte have different ones.
-    static std::uint64_t checksum(std::string_view text) {
-        std::uint64_t sum = 0xcbf29ce484222325;
-        for (char c : text) sum = (sum ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-        return sum;
+    /// Records the layout of X, unless the file holds values that X would misread.
+    template <class X>
+    void check_layout(const std::string& file, bool holds_values) {
+        using file_storage_detail::Layout;
+        const std::string name = file + ".types";
+        const Layout layout = file_storage_detail::LayoutInspector::layout_of<X>();
+        const auto stored = file_storage_detail::read_value<Layout>(*disk_, name);
+        if (stored == layout) return;
+        if (const auto conflict =
+                stored && holds_values ? layout.conflict_with(*stored) : std::nullopt)
+            throw std::runtime_error("the file " + file + " was written for a different type: " +
+                                     *conflict + ". Restore the old type, or delete " + name +
+                                     " if the new one gives the stored bytes the same meaning");
+        replace(name, to_record(layout));
+    }
+
+    void replace(const std::string& name, std::string_view record) {
+        works_ = works_ && replace_file(*disk_, name, record);
     }
 
     void write_anew() {
-        synced_ = 0;
-        std::string record = to_record(state_);
-        works_ = replace_file(*disk_, "log", record) && works_;
+        const std::string record = to_record(Change{state_});
+        replace("log", record);
         size_ = record.size();
+        needs_rewrite_ = false;
+        is_marked_ = true;
     }
 
     void add(Change change) {
-        std::string record = to_record(change);
-        disk_->append("log", record);
-        size_ += record.size();
+        if (!needs_rewrite_) {
+            const std::string record = to_record(change, synced_);
+            disk_->append("log", record);
+            size_ += record.size();
+            is_marked_ = false;
+        }
         apply(std::move(change));
     }
 
@@ -268,9 +511,13 @@ class FileStorage {
     }
 
     Disk* disk_;
-    StoredState<T, Config> state_ = {};  // What the file holds.
-    std::uint64_t size_ = 0;             // Of the file, and how much of it is synced.
-    std::uint64_t synced_ = 0;
+    StoredState<T, Config> state_ = {};  // What the log holds after the next sync.
+    std::size_t size_ = 0;               // Of the file, and how much of it is synced.
+    std::size_t synced_ = 0;
+    std::optional<ReplicaId> owner_;
+    std::optional<std::string> snapshot_;  // The draft that the next sync writes.
+    bool needs_rewrite_ = false;           // The file gets no more records, but is replaced.
+    bool is_marked_ = false;               // No change in the file could be taken for a torn one.
     bool works_ = true;  // False after the first error, for good: see Storage.
 };
 

@@ -1,6 +1,7 @@
 // Three replicas of a SQLite database: a machine that keeps its own state on disk, and saves its
 // snapshots in the background. Disks are real here; network and time are simulated.
 //
+//     replicated_sqlite DIRECTORY --init                 (once, to create the logs)
 //     replicated_sqlite DIRECTORY [ID] < statements      (replica ID stays switched off)
 //
 // Each line is a statement, and its parameters after tabs. README.md says more.
@@ -24,7 +25,9 @@ struct Statement {
 };
 
 // The log needs no ids, because no client waits for an entry that was loaded from the disk.
-void fields(auto& bytes, lr::RaftCall<Statement>& call) { bytes(call.transition); }
+void fields(auto& bytes, lr::RaftCall<Statement>& call) {
+    bytes(bytes.omit(call.id), call.transition);
+}
 
 // What fails on one replica alone, as a full disk does, must stop it: it cannot skip a statement.
 void require(bool holds, const char* why) {
@@ -190,7 +193,15 @@ void print_answer(lr::RaftCallOutcome outcome, const std::string* answer) {
 }
 
 int main(int argc, char** argv) try {
-    require(argc > 1 && argc < 4 && *argv[1] != '-', "arguments: DIRECTORY [ID that is off]");
+    require(argc > 1 && argc < 4 && *argv[1] != '-',
+            "arguments: DIRECTORY [--init | ID that is off]");
+    if (argc == 3 && argv[2] == std::string("--init")) {
+        for (const char* id : {"1", "2", "3"}) {
+            lr::Directory directory(std::filesystem::path(argv[1]) / id);
+            Storage::create(directory);
+        }
+        return 0;
+    }
     std::deque<Node> nodes;
     for (std::uint64_t id = 1; id <= 3; ++id)
         if (argc < 3 || argv[2] != std::to_string(id)) nodes.emplace_back(id, argv[1], nodes);

@@ -23,6 +23,8 @@
 namespace little_raft {
 
 /// While a sync is running, the replica calls no other member of the storage. So no lock is needed.
+/// Those members, including the optional ones, run on the replica's thread. They should leave slow
+/// work to sync(), as FileStorage does with snapshots and compaction.
 template <class Disk>
 class SyncsBeside : public Disk {
  public:

@@ -3,7 +3,6 @@
 
 #include <little_raft.hpp>
 #include <map>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -21,19 +20,13 @@ struct Store {
     std::vector<Put> get_pending_transitions() { return std::exchange(pending, {}); }
     void register_transition_state(std::uint64_t, little_raft::TransitionState) {}
 
-    SnapshotData create_snapshot(little_raft::Index index, little_raft::Term term) {
-        saved = {{term, index}, values};
-        return values;
-    }
-    std::optional<little_raft::Snapshot<SnapshotData>> get_snapshot() { return saved; }
+    SnapshotData create_snapshot(little_raft::Index, little_raft::Term) { return values; }
     void set_snapshot(const little_raft::Snapshot<SnapshotData>& snapshot) {
-        saved = snapshot;
         values = snapshot.data;
     }
 
     std::map<int, int> values;  // the replicated state
     std::vector<Put> pending;   // what the leader will replicate
-    std::optional<little_raft::Snapshot<SnapshotData>> saved;
 };
 
 static_assert(little_raft::InMemoryRaftProfile<Store>);  // finds a missing or misspelled member

@@ -34,13 +34,19 @@ struct Sum {
 using Machine = AnsweringMachine<Sum>;
 using Mail = MessageOf<Machine>;
 
+/// Keeps only its first write, which is the new log.
 struct DiscardingDisk {
-    std::string read(const std::string&) { return {}; }
-    void append(const std::string&, std::string_view) {}
+    DiscardingDisk() { FileStorage<Machine::Transition, Noop, DiscardingDisk>::create(*this); }
+    std::string read(const std::string& name) { return name == "log" ? first_write : ""; }
+    void append(const std::string&, std::string_view bytes) {
+        if (first_write.empty()) first_write = bytes;
+    }
     void truncate(const std::string&, std::size_t) {}
     void rename(const std::string&, const std::string&) {}
     bool sync(const std::string&) { return true; }
     bool sync_directory() { return true; }
+
+    std::string first_write;
 };
 
 /// Reuses its two inboxes, so that only the library allocates.

@@ -60,6 +60,7 @@ struct Link {
 };
 
 struct Host {
+    Host() { Journal::create(disk); }
     void restart(std::uint64_t id, const std::vector<ReplicaId>& peers, std::uint64_t start) {
         const auto saved = machine ? machine->saved : std::nullopt;
         replica.reset();

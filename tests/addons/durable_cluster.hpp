@@ -1,11 +1,10 @@
 // A simulated cluster that uses the add-ons together: messages travel as bytes of encoding.hpp,
-// each log is a FileStorage, each snapshot is a file, and the members can change.
+// a FileStorage keeps each log and snapshot, and the members can change.
 #pragma once
 
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdlib>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -20,33 +19,6 @@ namespace durable_cluster {
 
 namespace lr = little_raft;
 using namespace std::chrono_literals;
-
-/// Saves the snapshots of a state machine in a file. The guide shows this class in reads.md.
-template <class Machine, class Disk>
-struct Durable : Machine {
-    using Data = typename Machine::SnapshotData;
-    using Snapshot = lr::Snapshot<Data, lr::Membership>;
-
-    Data create_snapshot(lr::Index index, lr::Term term, const lr::Membership& members) {
-        Data data = Machine::create_snapshot(index, term, members);
-        save({{term, index}, data, members});
-        return data;
-    }
-    void set_snapshot(const Snapshot& snapshot) {
-        save(snapshot);
-        Machine::set_snapshot(snapshot);
-    }
-    std::optional<Snapshot> get_snapshot() {
-        const std::string bytes = directory->read("snapshot");
-        if (bytes.empty()) return std::nullopt;
-        return lr::decode<Snapshot>(bytes).value();
-    }
-    void save(const Snapshot& snapshot) {
-        if (!lr::replace_file(*directory, "snapshot", lr::encode(snapshot))) std::abort();
-    }
-
-    Disk* directory = nullptr;
-};
 
 template <class Message>
 struct Link {
@@ -91,7 +63,10 @@ class Cluster {
     };
 
     explicit Cluster(std::uint64_t seed) : random(seed) {
-        for (std::size_t i = 0; i < hosts.size(); ++i) restart(i);
+        for (std::size_t i = 0; i < hosts.size(); ++i) {
+            Storage::create(hosts[i].disk);
+            restart(i);
+        }
         run(2s, false);
     }
 
@@ -101,7 +76,7 @@ class Cluster {
         host.replica.reset();
         host.disk.lose_power(random);
         host.link = {};
-        Service::make(host.machine, ++starts_).directory = &host.disk;
+        Service::make(host.machine, ++starts_);
         const lr::Options<Machine> options{.snapshot_delta = 5,
                                            .snapshot_trailing = 1,
                                            .snapshot_chunk_bytes = 100,

@@ -42,21 +42,13 @@ struct Store {
     std::vector<Put> get_pending_transitions() { return std::exchange(pending, {}); }
     void register_transition_state(std::uint64_t, TransitionState) {}
 
-    std::string create_snapshot(Index index, Term term) {
-        saved = {{term, index}, little_raft::encode(values)};
-        if (directory) CHECK(replace_file(*directory, "snapshot", little_raft::encode(*saved)));
-        return saved->data;
-    }
-    std::optional<little_raft::Snapshot<std::string>> get_snapshot() { return saved; }
+    std::string create_snapshot(Index, Term) { return little_raft::encode(values); }
     void set_snapshot(const little_raft::Snapshot<std::string>& snapshot) {
-        saved = snapshot;
         values = little_raft::decode<decltype(values)>(snapshot.data).value();
     }
 
     std::map<std::string, std::string> values;
     std::vector<Put> pending;
-    Directory* directory = nullptr;  // Where snapshots are saved, if anywhere.
-    std::optional<little_raft::Snapshot<std::string>> saved;
 };
 
 template <class Config>
@@ -73,6 +65,13 @@ struct StoreTest : Subject<Store> {
     static std::optional<Message> decode(std::string_view text) {
         return little_raft::decode<Message>(text);
     }
+    static void raft_create_log(MemoryDisk& disk) {
+        FileStorage<Put, Config, MemoryDisk>::create(disk);
+    }
+    static void raft_create_log(const std::filesystem::path& path) {
+        Directory directory(path);
+        FileStorage<Put, Config>::create(directory);
+    }
 };
 
 struct Other {
@@ -81,8 +80,9 @@ struct Other {
 };
 void fields(auto& bytes, Other& other) { bytes(other.text); }
 
-/// A new one, removed in the end.
+/// A new one with an empty log, removed in the end.
 struct Folder {
+    Folder() { StoreTest<Noop>::raft_create_log(path); }
     std::filesystem::path path = [] {
         std::string name = std::filesystem::temp_directory_path() / "little_raft_XXXXXX";
         return std::filesystem::path(mkdtemp(name.data()));
@@ -109,26 +109,31 @@ TEST_CASE_TEMPLATE("messages come back as they were, and damaged ones are refuse
     expect(check_snapshots<StoreTest<Config>>());
 }
 
-TEST_CASE_TEMPLATE("a log in a file survives crashes and power losses", Config, Noop, Membership) {
-    struct OnDisk {
-        Directory directory;
-        FileStorage<Put, Config> storage{directory};
-
-        auto load() { return storage.load(); }
-        void save_vote(Term term, std::optional<ReplicaId> vote) { storage.save_vote(term, vote); }
-        void append(Index first, const std::vector<Entry<Put, Config>>& entries) {
-            storage.append(first, entries);
-        }
-        void compact(LogPosition last) { storage.compact(last); }
-        bool sync() { return storage.sync(); }
+TEST_CASE_TEMPLATE("a log and its snapshot survive crashes and power losses", Config, Noop,
+                   Membership) {
+    struct OnDisk : private Directory, FileStorage<Put, Config> {
+        explicit OnDisk(const std::filesystem::path& path)
+            : Directory(path), FileStorage<Put, Config>(static_cast<Directory&>(*this)) {}
+        using FileStorage<Put, Config>::append, FileStorage<Put, Config>::sync;
     };
-    expect(check_storage<StoreTest<Config>>([](const std::filesystem::path& path) {
-        return std::unique_ptr<OnDisk>(new OnDisk{Directory(path)});
-    }));
+    static_assert(SavesRaftSnapshots<OnDisk, std::string, Config>);
+    const auto open = [](const std::filesystem::path& path) {
+        return std::make_unique<OnDisk>(path);
+    };
+    expect(check_storage<StoreTest<Config>>(open));
+    expect(check_restarts<StoreTest<Config>>(open));
 
     using InMemory = FileStorage<Put, Config, MemoryDisk>;
-    expect(check_storage_on_memory_disk<StoreTest<Config>>(
-        [](MemoryDisk& disk) { return std::make_unique<InMemory>(disk); }));
+    const auto open_in_memory = [](MemoryDisk& disk) { return std::make_unique<InMemory>(disk); };
+    expect(check_storage_on_memory_disk<StoreTest<Config>>(open_in_memory));
+    expect(check_restarts_on_memory_disk<StoreTest<Config>>(open_in_memory));
+}
+
+TEST_CASE("a directory without a log is refused, and stays empty") {
+    Folder folder;
+    Directory directory(folder.path / "unmounted");
+    CHECK_THROWS_WITH(FileStorage<Put>{directory}, doctest::Contains("volume is mounted"));
+    CHECK(std::filesystem::is_empty(folder.path / "unmounted"));
 }
 
 TEST_CASE("what a file storage cannot open it refuses") {
@@ -178,7 +183,6 @@ TEST_CASE("a storage that syncs in a thread of its own commits, and keeps what i
         SyncsBeside<FileStorage<Put>> storage(notifier, directory);
         Alone network;
         Store store;
-        store.directory = &directory;
         Replica replica{{1}, {}, network, store, storage, {.snapshot_delta = 3}};
         std::uint64_t asked = 0;
         bool waited = false;
@@ -191,11 +195,42 @@ TEST_CASE("a storage that syncs in a thread of its own commits, and keeps what i
         CHECK(waited);
     }
     Directory directory(folder.path);
-    auto entries = FileStorage<Put>(directory).load().entries;
-    CHECK(std::count_if(entries.begin(), entries.end(),
-                        [](const auto& entry) { return entry.command.index() == 1; }) == 10);
-    using Saved = little_raft::Snapshot<std::string>;
-    CHECK(little_raft::decode<Saved>(directory.read("snapshot")));
+    FileStorage<Put> storage(directory);
+    Alone network;
+    Store store;
+    Replica replica{{1}, {}, network, store, storage};
+    CHECK(!store.values.empty());  // These come from the snapshot.
+    for (Time now; now < Time(std::chrono::seconds(3)); now += std::chrono::milliseconds(10))
+        replica.poll(now);
+    CHECK(store.values.size() == 10);
+}
+
+TEST_CASE("snapshots and compaction wait for the disk only in the other thread") {
+    struct WatchedDisk : MemoryDisk {
+        bool sync(const std::string& name) {
+            syncs_of_creator += std::this_thread::get_id() == creator ? 1 : 0;
+            return MemoryDisk::sync(name);
+        }
+        std::thread::id creator = std::this_thread::get_id();
+        int syncs_of_creator = 0;
+    } disk;
+    using Inner = FileStorage<Put, Noop, WatchedDisk>;
+    Inner::create(disk);
+    SyncsBeside<Inner> storage([] {}, disk);
+    CHECK(storage.claim_for_replica({1}));
+    disk.syncs_of_creator = 0;
+    const LogPosition at{Term{1}, Index{5}};
+    storage.save_raft_snapshot(Snapshot<std::string>{at, "state"});
+    storage.compact(at);
+    CHECK(testing::detail::WatchedStorage(storage).sync());
+    CHECK(disk.syncs_of_creator == 0);
+
+    Inner reopened(disk);
+    std::optional<Snapshot<std::string>> snapshot;
+    reopened.load_raft_snapshot(snapshot);
+    CHECK(snapshot.value().data == "state");
+    CHECK(reopened.load().last_included == at);
+    CHECK_FALSE(reopened.claim_for_replica({2}));
 }
 
 TEST_CASE("a sync in another thread wakes an AnsweringMachine") {
@@ -222,6 +257,7 @@ TEST_CASE("a sync in another thread wakes an AnsweringMachine") {
 
     Machine machine;
     MemoryDisk disk;
+    FileStorage<Machine::Transition, Noop, MemoryDisk>::create(disk);
     std::atomic<int> wakes = 0;
     SyncsBeside<FileStorage<Machine::Transition, Noop, MemoryDisk>> storage(
         [&] { ++wakes, machine.notify(); }, disk);
@@ -234,6 +270,7 @@ TEST_CASE("a sync in another thread wakes an AnsweringMachine") {
 
 TEST_CASE("the poll that a sync in another thread causes finds that the sync has ended") {
     MemoryDisk disk;
+    StoreTest<Noop>::raft_create_log(disk);
     std::promise<void> woken;
     SyncsBeside<FileStorage<Put, Noop, MemoryDisk>> storage(
         [&] {

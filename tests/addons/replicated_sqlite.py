@@ -75,9 +75,15 @@ def mistakes(data):
 
     (data / "2" / "log").unlink()
     done = subprocess.run([PROGRAM, data], input="", capture_output=True, text=True, timeout=300, check=False)
+    assert done.returncode == 1 and "has no log" in done.stderr, done
+
+    subprocess.run([PROGRAM, data / "other", "--init"], timeout=300, check=True)
+    (data / "other" / "2" / "log").rename(data / "2" / "log")
+    done = subprocess.run([PROGRAM, data], input="", capture_output=True, text=True, timeout=300, check=False)
     assert done.returncode == 1 and "durable position" in done.stderr, done
 
 
 for test in mistakes, kills:
     with tempfile.TemporaryDirectory() as scratch:
+        subprocess.run([PROGRAM, scratch, "--init"], timeout=300, check=True)
         test(pathlib.Path(scratch))

@@ -746,9 +746,9 @@ TEST_CASE("after a snapshot that cannot be read nothing is applied or answered u
     CHECK(bank.machine().states.size() == 2);
     // Nobody gets this for a snapshot.
     CHECK(!bank.get_snapshot());
-    std::string created = bank.create_snapshot(Index{12}, Term{2});
+    CHECK_THROWS_WITH(bank.create_snapshot(Index{12}, Term{2}),
+                      doctest::Contains("cannot be read"));
     CHECK(!bank.get_snapshot());
-    CHECK(!takes<Ledger>(created));
     bank.set_snapshot({{Term{2}, Index{9}}, good});
     CHECK(!bank.fault());
     CHECK(equal(bank, busy_bank()));

@@ -15,8 +15,6 @@ namespace {
 
 using namespace little_raft;
 using namespace std::chrono_literals;
-template <class Machine>
-using Durable = durable_cluster::Durable<Machine, testing::MemoryDisk>;
 
 struct Item {
     std::uint64_t number = 0;
@@ -38,24 +36,20 @@ struct List {
         numbers.push_back(item.number);
         return numbers.size();
     }
-    Data create_snapshot(Index index, Term term, const Membership& members) {
+    Data create_snapshot(Index, Term, const Membership&) {
         if constexpr (std::is_same_v<Data, Numbers>)
-            saved = {{term, index}, numbers, members};
+            return numbers;
         else
-            saved = {{term, index}, encode(numbers), members};
-        return saved->data;
+            return encode(numbers);
     }
     void set_snapshot(const Saved& snapshot) {
-        saved = snapshot;
         if constexpr (std::is_same_v<Data, Numbers>)
             numbers = snapshot.data;
         else
             numbers = decode<Numbers>(snapshot.data).value();
     }
-    std::optional<Saved> get_snapshot() { return saved; }
 
     Numbers numbers;
-    std::optional<Saved> saved;
 };
 
 /// Three clients that each repeat their current request, to every replica, until it is answered.
@@ -78,12 +72,10 @@ class SessionClients {
     };
 
  public:
-    using Machine = Durable<Sessions<ListWithQueues>>;
+    using Machine = Sessions<ListWithQueues>;
     using Cluster = durable_cluster::Cluster<SessionClients>;
 
-    static Machine& make(std::optional<Machine>& machine, std::uint64_t) {
-        return machine.emplace();
-    }
+    static void make(std::optional<Machine>& machine, std::uint64_t) { machine.emplace(); }
     static void poll(Machine&, auto& replica, Time now) { replica.poll(now); }
     static const Numbers& numbers_of(const Machine& machine) { return machine.machine().numbers; }
 
@@ -145,11 +137,11 @@ class SessionClients {
 /// Submits a new item to every replica, and reads from every replica. Nothing is retried.
 class AnsweredClients {
  public:
-    using Machine = AnsweringMachine<Durable<List<std::string>>>;
+    using Machine = AnsweringMachine<List<std::string>>;
     using Cluster = durable_cluster::Cluster<AnsweredClients>;
 
-    static Machine& make(std::optional<Machine>& machine, std::uint64_t seed) {
-        return machine.emplace(RaftCallOptions{.id_seed = seed});
+    static void make(std::optional<Machine>& machine, std::uint64_t seed) {
+        machine.emplace(RaftCallOptions{.id_seed = seed});
     }
     static void poll(Machine& machine, auto& replica, Time now) { machine.poll(replica, now); }
     static const Numbers& numbers_of(const Machine& machine) { return machine.numbers; }
@@ -232,7 +224,7 @@ void finish(auto& cluster, auto& clients) {
     serve_clients();
     cluster.run(2500ms, false);
     RC_ASSERT(cluster.is_replaced());
-    RC_ASSERT(cluster.hosts[3].machine->get_snapshot().has_value());
+    RC_ASSERT(cluster.hosts[3].replica->status().snapshot.index > Index{});
 }
 
 }  // namespace

@@ -56,8 +56,10 @@ struct Order {
 };
 
 void fields(auto& bytes, Order& order) {
-    bytes(order.id, order.account, order.opens, order.amount);
-    if (twist != Twist::loses_connection) bytes(order.connection);
+    if (twist == Twist::loses_connection)
+        bytes(order.id, order.account, order.opens, order.amount, bytes.omit(order.connection));
+    else
+        bytes(order.id, order.account, order.opens, order.amount, order.connection);
 }
 
 struct Bank {
@@ -156,6 +158,10 @@ struct BankTest : Subject<Bank> {
     static std::unique_ptr<Journal> open(const std::filesystem::path& path) {
         return std::make_unique<Journal>(path);
     }
+    static void raft_create_log(const std::filesystem::path& path) {
+        lr::Directory directory(path);
+        lr::FileStorage<Order>::create(directory);
+    }
 };
 
 struct ComparesPending : BankTest {
@@ -218,6 +224,9 @@ struct TillTest : Subject<lr::AnsweringMachine<Till>> {
     using Message = lr::MessageOf<Machine>;
     static Payment transition(Random&, std::uint64_t id) { return {id, {1}}; }
     static int state(const Till& till) { return till.sum; }
+    static void raft_create_log(MemoryDisk& disk) {
+        lr::FileStorage<Payment, lr::Noop, MemoryDisk>::create(disk);
+    }
     static std::string encode(const Message& message) { return lr::encode(message); }
     static std::optional<Message> decode(std::string_view bytes) {
         return lr::decode<Message>(bytes);

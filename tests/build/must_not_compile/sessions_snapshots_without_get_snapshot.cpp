@@ -1,5 +1,5 @@
-// expect: Snapshotting .* std::optional<Snapshot<SnapshotData>> get_snapshot\(\)
-// Sessions over a machine with a part of Snapshotting: it must not quietly lose it.
+// expect: Snapshotting .* get_snapshot\(\) .* if its Storage has no save_raft_snapshot
+// Sessions must not hide that neither its machine nor the storage keeps the snapshot.
 #include "examples/sessions.hpp"
 #include "minimal.hpp"
 
@@ -11,8 +11,18 @@ struct Machine : minimal::Machine {
     std::string create_snapshot(little_raft::Index, little_raft::Term);
     void set_snapshot(const little_raft::Snapshot<std::string>&);
 };
+using Wrapped = little_raft::Sessions<Machine>;
 
-void use(little_raft::Sessions<Machine>& machine,
-         minimal::Network<little_raft::Sessions<Machine>>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+struct Disk {
+    using Transition = Wrapped::Transition;
+    little_raft::StoredState<Transition> load();
+    void save_vote(little_raft::Term, std::optional<little_raft::ReplicaId>);
+    void append(little_raft::Index, const std::vector<little_raft::Entry<Transition>>&);
+    void compact(little_raft::LogPosition);
+    bool sync();
+};
+
+void use(Wrapped& machine, minimal::Network<Wrapped>& network, Disk& disk) {
+    little_raft::Replica replica{{1}, {}, network, machine, disk};
+    replica.poll({});
 }

@@ -1,5 +1,5 @@
-// expect: Snapshotting .* std::optional<Snapshot<SnapshotData>> get_snapshot\(\)
-// create_snapshot and set_snapshot without get_snapshot.
+// expect: Snapshotting .* get_snapshot\(\) .* if its Storage has no save_raft_snapshot
+// Neither the machine nor its storage keeps the snapshot.
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {
@@ -11,7 +11,16 @@ struct Machine : minimal::Machine {
     void set_snapshot(const little_raft::Snapshot<int>&);
 };
 
-void use(Machine& machine, minimal::Network<Machine>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+struct Disk {
+    using Transition = Machine::Transition;
+    little_raft::StoredState<Transition> load();
+    void save_vote(little_raft::Term, std::optional<little_raft::ReplicaId>);
+    void append(little_raft::Index, const std::vector<little_raft::Entry<Transition>>&);
+    void compact(little_raft::LogPosition);
+    bool sync();
+};
+
+void use(Machine& machine, minimal::Network<Machine>& network, Disk& disk) {
+    little_raft::Replica replica{{1}, {}, network, machine, disk};
     replica.poll({});
 }

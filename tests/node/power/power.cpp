@@ -118,6 +118,7 @@ std::uint64_t read_node_storage(const Site& site) {
 
 void write_file_storage(const Site& site, std::uint64_t& acknowledged) {
     Directory directory(site.data);
+    FileStorage<Note>::create(directory);
     FileStorage<Note> storage(directory);
     storage.save_vote({1}, {});
     for (std::uint64_t index = 1; index <= 6; ++index) {
@@ -130,6 +131,7 @@ void write_file_storage(const Site& site, std::uint64_t& acknowledged) {
 
 std::uint64_t read_file_storage(const Site& site) {
     Directory directory(site.data);
+    if (directory.read("log").empty()) return 0;  // The power failed while it was created.
     return last_index_of(FileStorage<Note>(directory).load());
 }
 

@@ -1,0 +1,196 @@
+// The files that a FileStorage must refuse, and those that it must still open.
+#include <doctest/doctest.h>
+
+#include "../../examples/file_storage.hpp"
+#include "../testing/memory_disk.hpp"
+
+namespace {
+
+using namespace little_raft;
+using doctest::Contains;
+using testing::MemoryDisk;
+
+template <class T>
+using Files = FileStorage<T, Noop, MemoryDisk>;
+
+template <class T>
+MemoryDisk disk_with(const T& transition) {
+    MemoryDisk disk;
+    Files<T>::create(disk);
+    Files<T> storage(disk);
+    storage.append({1}, {{Term{1}, transition}});
+    REQUIRE(storage.sync());
+    return disk;
+}
+
+template <class T>
+T first_in(MemoryDisk& disk) {
+    return std::get<T>(Files<T>(disk).load().entries.at(0).command);
+}
+
+template <class D>
+void save_snapshot(MemoryDisk& disk, const D& data) {
+    Files<int> storage(disk);
+    std::optional<Snapshot<D>> snapshot;
+    storage.load_raft_snapshot(snapshot);
+    storage.save_raft_snapshot(Snapshot<D>{{Term{1}, Index{1}}, data});
+    REQUIRE(storage.sync());
+}
+
+template <class D>
+std::optional<Snapshot<D>> snapshot_in(MemoryDisk& disk) {
+    std::optional<Snapshot<D>> snapshot;
+    Files<int>(disk).load_raft_snapshot(snapshot);
+    return snapshot;
+}
+
+std::map<std::string, std::string> contents_of(const MemoryDisk& disk) {
+    std::map<std::string, std::string> contents;
+    for (const std::string& name : disk.names()) contents[name] = disk.read(name);
+    return contents;
+}
+
+/// Adds a record to a log whose earlier records are synced.
+void add_record(MemoryDisk& disk, const std::string& body) {
+    const std::string blank(file_storage_detail::header_size, '\0');
+    disk.append("log", file_storage_detail::seal(blank + body, disk.read("log").size()));
+}
+
+template <int kind>
+struct Amount {
+    int amount = 0;
+    friend void fields(auto& bytes, Amount& command) { bytes(command.amount); }
+};
+using Deposit = Amount<0>;
+using Withdrawal = Amount<1>;
+using Interest = Amount<2>;
+
+template <class First, class Second>
+struct Pair {
+    First first = {};
+    Second second = {};
+    friend void fields(auto& bytes, Pair& pair) { bytes(pair.first, pair.second); }
+};
+
+struct Tree {
+    std::vector<Tree> children;
+    friend void fields(auto& bytes, Tree& tree) { bytes(tree.children); }
+};
+
+/// Only its Reader prepares the value that its Writer needs.
+struct Boxed {
+    std::shared_ptr<int> value;
+};
+void fields(Writer& bytes, Boxed& boxed) { bytes(*boxed.value); }
+void fields(Reader& bytes, Boxed& boxed) { bytes(*(boxed.value = std::make_shared<int>())); }
+
+}  // namespace
+
+TEST_CASE("a log is not created where a replica has run") {
+    MemoryDisk disk = disk_with(7);
+    CHECK_THROWS_WITH(Files<int>::create(disk), Contains("already has the file log"));
+    CHECK(first_in<int>(disk) == 7);
+
+    Files<int>(disk).claim_for_replica({1});
+    disk.remove("log");
+    CHECK_THROWS_WITH(Files<int>::create(disk), Contains("log.owner"));
+    CHECK_THROWS_WITH(Files<int>{disk}, Contains("has no log"));
+}
+
+TEST_CASE("a directory belongs to the first replica that claims it") {
+    MemoryDisk disk = disk_with(7);
+    CHECK(Files<int>(disk).claim_for_replica({0}));
+    const auto before = contents_of(disk);
+    CHECK_FALSE(Files<int>(disk).claim_for_replica({2}));
+    CHECK(contents_of(disk) == before);
+    CHECK(Files<int>(disk).claim_for_replica({0}));
+}
+
+TEST_CASE("a flipped bit in any file never changes what was synced") {
+    MemoryDisk intact = disk_with(7);
+    save_snapshot<std::string>(intact, "state");
+    Files<int>(intact).claim_for_replica({1});
+    const auto is_refused_or_intact = [](MemoryDisk& disk) {
+        try {
+            return Files<int>(disk).claim_for_replica({1}) && first_in<int>(disk) == 7 &&
+                   snapshot_in<std::string>(disk).value().data == "state";
+        } catch (const std::runtime_error& error) {
+            return std::string_view(error.what()).find("is damaged") != std::string_view::npos;
+        }
+    };
+    for (const auto& [name, bytes] : contents_of(intact)) {
+        for (std::size_t at = 0; at < bytes.size(); ++at) {
+            MemoryDisk disk = intact;
+            disk.flip(name, at, 0);
+            CAPTURE(at);
+            CHECK(is_refused_or_intact(disk));
+        }
+    }
+}
+
+TEST_CASE("a log of an earlier release opens, and its last record is protected from then on") {
+    MemoryDisk disk;
+    add_record(disk, '\0' + encode(StoredState<int>{}));
+    add_record(disk, '\2' + encode(Index{1}) + encode(std::vector<Entry<int>>{{Term{1}, 7}}));
+    const std::size_t size = disk.read("log").size();
+    CHECK(first_in<int>(disk) == 7);
+    disk.flip("log", size - 1, 0);
+    CHECK_THROWS_WITH(Files<int>{disk}, Contains("damaged"));
+}
+
+TEST_CASE("a log with the 32-bit lengths of an earlier release opens, and takes new entries") {
+    const auto length = [](std::uint32_t size) { return encode(size); };
+    MemoryDisk disk;
+    add_record(disk, '\0' + encode(Term{1}) + '\0' + encode(LogPosition{}) + length(0));
+    add_record(disk,
+               '\2' + encode(Index{1}) + length(1) + encode(Term{1}) + '\1' + length(3) + "old");
+    Files<std::string> storage(disk);
+    storage.append({2}, {{Term{1}, "new"}});
+    CHECK(storage.sync());
+    CHECK(first_in<std::string>(disk) == "old");
+    CHECK(std::get<1>(Files<std::string>(disk).load().entries.at(1).command) == "new");
+}
+
+TEST_CASE("a type that would misread the log is refused, and the files stay as they are") {
+    MemoryDisk disk = disk_with(Pair<int, float>{1, 2});
+    const auto before = contents_of(disk);
+    CHECK_THROWS_WITH((Files<Pair<float, int>>{disk}), Contains("was int32, and is now float32"));
+    CHECK_THROWS_WITH((Files<Pair<unsigned, float>>{disk}), Contains("is now uint32"));
+    CHECK_THROWS_WITH(Files<double>{disk}, Contains("different type"));
+    CHECK(contents_of(disk) == before);
+    CHECK(first_in<Pair<Deposit, float>>(disk).first.amount == 1);
+
+    disk.remove("log.types");
+    CHECK(first_in<Pair<unsigned, float>>(disk).first == 1);
+}
+
+TEST_CASE("a variant may gain or rename an alternative, but not move one") {
+    using Old = std::variant<Deposit, Withdrawal>;
+    MemoryDisk disk = disk_with(Old{Withdrawal{30}});
+    CHECK_THROWS_WITH((Files<std::variant<Deposit, Interest, Withdrawal>>{disk}),
+                      Contains("has moved"));
+    CHECK_THROWS_WITH((Files<std::variant<Withdrawal, Deposit>>{disk}), Contains("has moved"));
+    CHECK(first_in<std::variant<Deposit, Withdrawal, Interest>>(disk).index() == 1);
+    CHECK(first_in<Old>(disk).index() == 1);
+    CHECK(first_in<std::variant<Deposit, Withdrawal, std::string>>(disk).index() == 1);
+    CHECK(first_in<std::variant<Amount<8>, Amount<9>>>(disk).index() == 1);
+}
+
+TEST_CASE("a type may change while nothing of it is stored") {
+    MemoryDisk disk;
+    Files<float>::create(disk);
+    CHECK(Files<float>(disk).load().entries.empty());
+    CHECK_FALSE(snapshot_in<float>(disk));
+    save_snapshot(disk, 5);
+    CHECK_THROWS_WITH(snapshot_in<float>(disk),
+                      Contains("log.snapshot was written for a different type"));
+    CHECK_THROWS_WITH(snapshot_in<std::string>(disk), Contains("different type"));
+    CHECK(snapshot_in<int>(disk).value().data == 5);
+}
+
+TEST_CASE("recursive types and types with a custom encoding can be stored") {
+    MemoryDisk trees = disk_with(Tree{{Tree{}, Tree{}}});
+    CHECK(first_in<Tree>(trees).children.size() == 2);
+    MemoryDisk boxes = disk_with(Boxed{std::make_shared<int>(7)});
+    CHECK(*first_in<Boxed>(boxes).value == 7);
+}
