@@ -28,7 +28,7 @@ target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_setting
 # program of its own.
 set(shared_programs replica storage simulator swarms watched)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions
-    part_memory timers applying_parts role_parts snapshot_parts steering)
+    part_memory timers applying_parts role_parts snapshot_parts steering stuck_leader empty_replicas)
 set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps
     large_snapshots)
 set(files_of_simulator kit kit_costs kit_laws kit_members)

@@ -175,9 +175,9 @@ TEST_CASE("every step does what it says") {
     CHECK(simulator.is_paused(0));
     simulator.apply({Step::deliver, 1, 0});
     CHECK(simulator.status(0).role == Role::pre_candidate);
+    CHECK(simulator.status(0).counters.received[1] == 0);
     simulator.apply({Step::resume, 0, 0});
-    CHECK(simulator.status(0).role == Role::candidate);
-    CHECK(simulator.status(0).term.value == 1);
+    CHECK(simulator.status(0).counters.received[1] == 1);  // The response to its PreVote.
     simulator.apply({Step::crash, 0, 0});
     CHECK(!simulator.is_alive(0));
     simulator.apply({Step::restart, 0, 0});

@@ -144,7 +144,7 @@ TEST_CASE("messages, snapshots and a storage of the user's own that carry member
     Result result = check<kit::KeepingTest>(some(300 / one_in));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.coverage[Event::change_committed] > 0);
-    result = check<kit::FileMembersTest>(some(12));
+    result = check<kit::FileMembersTest>(some(24));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.coverage[Event::change_committed] > 0);
     Check contract = check_serialization<kit::KeepingTest>();

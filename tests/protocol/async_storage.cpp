@@ -216,7 +216,7 @@ TEST_CASE("a candidate asks when its own vote is durable, and counts it no soone
     node.time_out();
     go_on(node);
     node.sent();
-    node.poll({node.from(2, 0, RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     CHECK(node.status().role == Role::candidate);
     rest(node);
     CHECK(node.sent().empty());
@@ -520,8 +520,8 @@ TEST_CASE("what a leader wrote and another overruled does not count when it lead
         if (node.status().role == Role::follower) node.time_out();
         if (node.disk.state == SlowDisk::at_it) node.disk.end();
         std::uint64_t term = node.status().term.value;
-        node.poll({node.from(2, term, RequestVoteResponse{true, true}),
-                   node.from(2, term, RequestVoteResponse{false, true})});
+        node.wire.inbox = node.pre_votes();
+        node.poll({node.from(2, term, RequestVoteResponse{false, true})});
     }
     auto counted = [&] { return node.status().progress[0].match_index; };
     for (int i = 0; i < 4 && counted() < Index{3}; ++i) {
@@ -712,7 +712,7 @@ TEST_CASE("a candidate waits for its disk, however long that takes, and can stil
     node.poll();
     node.time_out();
     node.sent();
-    node.poll({node.from(2, 0, RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     rest(node);
     for (int i = 0; i < 10; ++i) {
         CHECK(node.status().role == Role::candidate);

@@ -489,18 +489,19 @@ TEST_CASE("an append that comes twice, or late, cuts nothing off") {
 
 TEST_CASE("a vote that comes twice counts once") {
     Node node(1, {2, 3, 4, 5});
+    node.disk.written.term = Term{1};  // In term 0, it would wait for all voters.
     node.poll();
     node.time_out();
-    Message pre_vote = node.from(2, 0, lr::RequestVoteResponse{true, true});
+    Message pre_vote = node.from(2, 1, lr::RequestVoteResponse{true, true});
     node.poll({pre_vote, pre_vote, pre_vote});
     CHECK(node.status().role == Role::pre_candidate);
-    node.poll({node.from(3, 0, lr::RequestVoteResponse{true, true})});
+    node.poll({node.from(3, 1, lr::RequestVoteResponse{true, true})});
     REQUIRE(node.status().role == Role::candidate);
-    Message vote = node.from(2, 1, lr::RequestVoteResponse{false, true});
+    Message vote = node.from(2, 2, lr::RequestVoteResponse{false, true});
     node.poll({vote, vote});
     node.poll({vote});
     CHECK(node.status().role == Role::candidate);
-    node.poll({node.from(4, 1, lr::RequestVoteResponse{false, true})});
+    node.poll({node.from(4, 2, lr::RequestVoteResponse{false, true})});
     CHECK(node.status().role == Role::leader);
 }
 
@@ -899,15 +900,16 @@ TEST_CASE("a peer named twice is one peer, and the replica's own id among the pe
                                              {5, 5, 5, 5, 4, 3, 2, 1}}) {
         CAPTURE(peers.size());
         Node node(1, peers);
+        node.disk.written.term = Term{1};  // In term 0, it would wait for all voters.
         node.poll();
         CHECK_FALSE(node.status().fault);
         CHECK(node.status().progress.size() == 5);
         node.time_out();
         CHECK(node.sent_of<lr::RequestVote>().size() == 4);  // To the others, not to itself.
         // Two of five are no majority, three are.
-        node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+        node.poll({node.from(2, 1, lr::RequestVoteResponse{true, true})});
         CHECK(node.status().role == Role::pre_candidate);
-        node.poll({node.from(5, 0, lr::RequestVoteResponse{true, true})});
+        node.poll({node.from(5, 1, lr::RequestVoteResponse{true, true})});
         CHECK(node.status().role == Role::candidate);
     }
 }

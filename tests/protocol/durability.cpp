@@ -145,11 +145,17 @@ struct TracedNode {
         return poll();
     }
 
+    std::vector<Message> pre_votes() {
+        const std::uint64_t term = status().term.value;
+        return {from(2, term, lr::RequestVoteResponse{true, true}),
+                from(3, term, lr::RequestVoteResponse{true, true})};
+    }
+
     void elect() {
         poll();
         time_out();
         std::uint64_t next = status().term.value + 1;
-        poll({from(2, next - 1, lr::RequestVoteResponse{true, true})});
+        poll(pre_votes());
         poll({from(2, next, lr::RequestVoteResponse{false, true})});
         REQUIRE(status().role == Role::leader);
     }
@@ -254,7 +260,7 @@ TEST_CASE("a candidacy is written with its vote, in one call, before anybody is 
     node.poll();
     // A PreVote promises nothing.
     CHECK(node.time_out() == Strings{"vote request to 2", "vote request to 3"});
-    CHECK(node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})}) ==
+    CHECK(node.poll(node.pre_votes()) ==
           Strings{"save_vote 1 1", "sync", "vote request to 2", "vote request to 3"});
     // The first entry leaves before it is written.
     CHECK(node.poll({node.from(2, 1, lr::RequestVoteResponse{false, true})}) ==
@@ -430,7 +436,7 @@ TEST_CASE("a failed sync stops a candidate before it asks") {
     TracedNode node;
     node.poll();
     node.time_out();
-    check_failed_sync(node, {node.from(2, 0, lr::RequestVoteResponse{true, true})}, {});
+    check_failed_sync(node, node.pre_votes(), {});
 }
 
 TEST_CASE("a failed sync stops the taker of a snapshot before it answers") {
@@ -813,7 +819,8 @@ TEST_CASE("a replica without a Storage does its work from memory") {
     lr::Time now{};
     replica.poll(now);
     replica.poll(now += 2s);
-    wire.inbox = {{{2}, {1}, {0}, lr::RequestVoteResponse{true, true}}};
+    wire.inbox = {{{2}, {1}, {0}, lr::RequestVoteResponse{true, true}},
+                  {{3}, {1}, {0}, lr::RequestVoteResponse{true, true}}};
     replica.poll(now);
     wire.inbox = {{{2}, {1}, {1}, lr::RequestVoteResponse{false, true}}};
     machine.pending = {{1, 1}, {2, 2}};

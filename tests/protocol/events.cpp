@@ -34,7 +34,7 @@ std::string next_told(Watched& node) {
 TEST_CASE("an election says why it began and how it ended") {
     Watched node;
     CHECK(next_told(node) == "pre_vote_started: no leader was heard from\n");
-    node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     CHECK(told(node) == "election_started: a majority would vote\n");
     SUBCASE("won") {
         node.poll({node.from(2, 1, lr::RequestVoteResponse{false, true})});
@@ -134,8 +134,8 @@ TEST_CASE("a late poll, a clock that falls and one that stands still are told") 
 
 TEST_CASE("a snapshot says why it began, that it ended, and that it is missing") {
     GroupOf<Watched> group(3, {.snapshot_delta = 2, .snapshot_trailing = 0});
-    group.down = {3};
     REQUIRE(group.elect(1));
+    group.down = {3};
     told(group[1]);
     group[1].machine.pending = {{1, 1}};
     REQUIRE(group.settle());
@@ -222,7 +222,7 @@ TEST_CASE("a follower or candidate that a fault stops says so once") {
     }
     SUBCASE("candidate") {
         next_told(node);
-        node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+        node.poll(node.pre_votes());
         CHECK(told(node) == "election_started: a majority would vote\n" + stopped +
                                 "election_lost: a fault stopped this replica\n");
     }

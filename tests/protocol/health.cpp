@@ -276,7 +276,7 @@ TEST_CASE("a candidate allows for a slow voter only while no majority has respon
     Node node;
     auto campaign = [&] {
         node.advance(5s);
-        node.poll({node.from(2, node.status().term.value, lr::RequestVoteResponse{true, true})});
+        node.poll(node.pre_votes());
         node.poll();
         REQUIRE(node.status().role == Role::candidate);
     };

@@ -73,6 +73,7 @@ struct Leader {
         : replica(ReplicaId{1}, {{2}, {3}}, wire, store, options) {
         replica.poll(now);
         pass(std::chrono::seconds(2));
+        answer(2, lr::RequestVoteResponse{true, true}, 0);
         answer(3, lr::RequestVoteResponse{true, true}, 0);
         answer(3, lr::RequestVoteResponse{false, true});
         acknowledge();

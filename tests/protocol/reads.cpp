@@ -626,7 +626,7 @@ TEST_CASE("where no leader is known reads are abandoned at once") {
     node.machine.reads = {3};
     node.poll();
     CHECK(node.machine.abandoned == Ids{1, 2, 3});
-    node.poll({node.from(2, 0, RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     REQUIRE(node.status().role == Role::candidate);
     node.machine.reads = {4};
     node.poll();
@@ -1396,7 +1396,7 @@ TEST_CASE("regression: a question was answered by a lease that may have ended wh
 TEST_CASE("regression: where the clock stood still a lease outlasted what followers granted") {
     // Each poll has a stamp of its own, later than the clock while that stands; what was sent then
     // was heard no later than the clock says.
-    Reader node = leading(leased(0ms));
+    Reader node = leading(leased(Duration{1}));
     for (int polls = 0; polls < 1000; ++polls) node.poll();
     node.machine.pending = {{1, 1}};
     node.poll();
@@ -1559,18 +1559,18 @@ TEST_CASE("a lease counts from what a majority heard, not from what somebody did
 TEST_CASE("leases are off by default, and where the clocks may drift too far for one") {
     Duration timeout = Reader::Options{}.election_timeout_range.min;
     for (Duration drift : {Reader::Options{}.lease_reads, timeout, timeout + 1ms,
-                           timeout - Duration{1}, Duration{}}) {
+                           timeout - Duration{1}, Duration{1}}) {
         CAPTURE(drift.count());
         Reader node = leading(leased(drift));
         CHECK_FALSE(node.status().fault);
         // Of two leases one is over after a tick, and one not yet.
-        node.now += drift == Duration{} ? timeout - 1ms : Duration{1ms};
+        node.now += drift == Duration{1} ? timeout - 1ms : Duration{1ms};
         node.poll();
         converse(node, {});
         node.machine.reads = {7};
         node.poll();
         node.poll();
-        CHECK(node.machine.served.size() == (drift == Duration{} ? 1 : 0));
+        CHECK(node.machine.served.size() == (drift == Duration{1} ? 1 : 0));
         node.poll();
         converse(node);
         CHECK(node.machine.served.size() == 1);
@@ -1578,11 +1578,12 @@ TEST_CASE("leases are off by default, and where the clocks may drift too far for
     CHECK(Reader::Options{}.lease_reads == (Duration::max)());
 }
 
-TEST_CASE("a bound that is negative is a fault") {
-    for (Duration drift : {Duration{-1}, (Duration::min)()}) {
+TEST_CASE("a bound that is zero or negative is a fault") {
+    for (Duration drift : {Duration{}, Duration{-1}, (Duration::min)()}) {
         Reader node(1, {2, 3}, leased(drift));
         REQUIRE(node.status().fault);
-        CHECK(node.status().fault == "lease_reads is negative");
+        CHECK(node.status().fault ==
+              "lease_reads must be a positive bound on clock drift; omit it to have no leases");
         CHECK(node.poll() == never);
         CHECK(node.sent().empty());
     }

@@ -122,6 +122,7 @@ TEST_CASE("a follower far behind catches up while writes and snapshots go on") {
     GroupOf<Node> group(3, options);
     Node& first = group[1];
     Node& third = group[3];
+    REQUIRE(group.elect(1));
     group.down = {3};
     std::uint64_t id = 0;
     auto write = [&](Node& node) {
@@ -129,7 +130,7 @@ TEST_CASE("a follower far behind catches up while writes and snapshots go on") {
         node.machine.pending.push_back({++id, 0});
         node.machine.states.clear();
     };
-    run(group, 3'000, write);
+    run(group, 2'000, write);
     REQUIRE(id > 1'000);
     group.down = {};
     run(group, 6'000, write);

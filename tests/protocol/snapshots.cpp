@@ -842,9 +842,9 @@ TEST_CASE("a second follower that needs a snapshot does not make the first one b
         for (std::uint64_t id : commands) group[1].machine.pending.push_back({id, id});
         REQUIRE(group.settle());
     };
+    REQUIRE(group.elect(1));
     group.isolate(4);
     group.isolate(5);
-    REQUIRE(group.elect(1));
     commit(ids(1, 20));
     const Index first = group[1].status().snapshot.index;
 
@@ -974,6 +974,7 @@ std::vector<std::size_t> transfer(int late = 0) {
         wires[0].inbox.push_back({{3}, {1}, {term}, body});
         leader.poll(now);
     };
+    wires[0].inbox.push_back({{2}, {1}, {0}, lr::RequestVoteResponse{true, true}});
     from_3(lr::RequestVoteResponse{true, true}, 0);
     from_3(lr::RequestVoteResponse{false, true});
     for (std::uint64_t id = 1; id <= 10; ++id) machines[0].pending.push_back({id, id});

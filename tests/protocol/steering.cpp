@@ -106,7 +106,7 @@ TEST_CASE("campaign: a leader and a candidate ignore it") {
     SUBCASE("a candidate") {
         node.poll();
         node.time_out();
-        node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+        node.poll(node.pre_votes());
     }
     const Role role = node.status().role;
     const lr::Time due = node.poll();

@@ -18,7 +18,7 @@ lr::Duration time_in_role(Node& node) {
 /// Returns how long it stays a candidate if nobody votes.
 lr::Duration lose_election(Node& node) {
     if (node.status().role == lr::Role::follower) time_in_role(node);
-    node.poll({node.from(2, node.status().term.value, lr::RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     REQUIRE((node.status().role == lr::Role::candidate));
     return time_in_role(node);
 }

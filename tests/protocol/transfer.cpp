@@ -143,7 +143,7 @@ TEST_CASE("only the leader's word counts, in its term, and only with a follower"
     Node asks;
     asks.poll();
     asks.time_out();
-    asks.poll({asks.from(2, 0, RequestVoteResponse{true, true})});
+    asks.poll(asks.pre_votes());
     REQUIRE(asks.status().role == Role::candidate);
     asks.poll({asks.from(2, 1, TimeoutNow{})});
     CHECK(asks.status().term == Term{1});

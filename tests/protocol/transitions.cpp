@@ -163,7 +163,7 @@ TEST_CASE("who does not lead abandons at once, in any role") {
     REQUIRE(candidate.status().role == Role::pre_candidate);
     check(candidate);
     candidate.machine.states.clear();
-    candidate.poll({candidate.from(2, 0, lr::RequestVoteResponse{true, true})});
+    candidate.poll(candidate.pre_votes());
     REQUIRE(candidate.status().role == Role::candidate);
     check(candidate);
 }
@@ -172,7 +172,7 @@ TEST_CASE("what counts is the role after the poll's messages") {
     Node winner;
     winner.poll();
     winner.time_out();
-    winner.poll({winner.from(2, 0, lr::RequestVoteResponse{true, true})});
+    winner.poll(winner.pre_votes());
     winner.machine.pending = {{1, 1}};
     winner.poll({winner.from(2, 1, lr::RequestVoteResponse{false, true})});
     CHECK(winner.machine.states_of(1) == States{queued});
@@ -264,6 +264,7 @@ struct LeadingOf {
         : replica(ReplicaId{1}, {{2}, {3}}, wire, machine, std::move(options)) {
         replica.poll(now);
         replica.poll(now += 2s);
+        wire.inbox.push_back({{3}, {1}, {0}, lr::RequestVoteResponse{true, true}});
         take(0, lr::RequestVoteResponse{true, true});
         take(1, lr::RequestVoteResponse{false, true});
         acknowledge(1);

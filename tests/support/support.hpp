@@ -228,17 +228,22 @@ struct NodeOf {
     /// Runs out the election timer; the replica becomes a pre-candidate (or, alone, the leader).
     void time_out() { advance(options.election_timeout_range.max + 1ms); }
 
+    /// A PreVote from every peer, all of which a replica in term 0 waits for.
+    std::vector<Message> pre_votes() {
+        std::vector<Message> grants;
+        for (ReplicaId peer : others())
+            grants.push_back(
+                from(peer.value, status().term.value, lr::RequestVoteResponse{true, true}));
+        return grants;
+    }
+
     /// Makes it win an election: pre-votes and votes from every peer.
     void elect() {
         poll();
         time_out();
         std::uint64_t next = status().term.value + 1;
+        poll(pre_votes());
         std::vector<Message> grants;
-        for (ReplicaId peer : others()) {
-            grants.push_back(from(peer.value, next - 1, lr::RequestVoteResponse{true, true}));
-        }
-        poll(std::move(grants));
-        grants.clear();
         for (ReplicaId peer : others()) {
             grants.push_back(from(peer.value, next, lr::RequestVoteResponse{false, true}));
         }

@@ -118,7 +118,7 @@ TEST_CASE("OnDisk: nothing counts as synced after a snapshot of another history"
     const auto log = log_of_length(5);
     Disk storage;
     parts::OnDisk disk;
-    REQUIRE(disk.write(storage, {}, log));
+    REQUIRE(disk.write(storage, {}, log, [] {}));
     REQUIRE((disk.sync(storage) == parts::SyncState::succeeded));
     disk.on_compaction(log, {{1}, {2}});
     CHECK(disk.synced == Index{5});

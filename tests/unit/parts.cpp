@@ -97,7 +97,7 @@ TEST_CASE("OnDisk: a running sync counts only for entries that are still in the 
     auto log = log_of_length(5);
     BackgroundDisk storage;
     parts::OnDisk disk;
-    REQUIRE(disk.write(storage, {}, log));
+    REQUIRE(disk.write(storage, {}, log, [] {}));
     CHECK((disk.sync(storage) == parts::SyncState::running));
     std::uint64_t expected = 5;
     SUBCASE("compacted") { disk.on_compaction(log, {{1}, {3}}); }

@@ -473,10 +473,11 @@ TEST_CASE("[PhD 4.1]: a vote is given to a candidate that the voter does not kno
 
 TEST_CASE("what is no member has nothing to say: its votes and answers count for nothing") {
     MemberNode node(1, {2, 3, 4});
+    node.disk.written.term = Term{1};  // In term 0, it would wait for all voters.
     node.poll();
     node.time_out();
-    node.poll({node.from(8, 0, RequestVoteResponse{true, true}),
-               node.from(9, 0, RequestVoteResponse{true, true})});
+    node.poll({node.from(8, 1, RequestVoteResponse{true, true}),
+               node.from(9, 1, RequestVoteResponse{true, true})});
     CHECK(node.status().role == Role::pre_candidate);
     MemberNode leader = leading();
     leader.machine.pending = {{7, 7}};

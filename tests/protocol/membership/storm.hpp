@@ -48,6 +48,8 @@ class Storm {
         : random_(seed), counts_(counts), group_(3, 3, options()), slow_(seed % 2 == 0) {
         for (MemberNode& node : group_.nodes) {
             node.options.seed = seed;
+            // A snapshot hides that a change was overwritten, so some runs take few of them.
+            if (seed % 3 == 0) node.options.snapshot_delta = 100;
             node.disk.delay = slow_ ? below(4) : 0;
         }
     }

@@ -43,16 +43,17 @@ TEST_CASE("[PhD 9.6]: a replica that reaches no majority raises no term, however
 
 TEST_CASE("[PhD 9.6]: a majority of grants makes a candidate of the next term") {
     Node node{1, {2, 3, 4, 5}};
+    node.disk.written.term = Term{1};  // In term 0, it would wait for all voters.
     node.poll();
     node.time_out();
-    node.poll({node.from(2, 0, pre_granted), node.from(2, 0, pre_granted)});
+    node.poll({node.from(2, 1, pre_granted), node.from(2, 1, pre_granted)});
     CHECK(role_of(node) == Role::pre_candidate);
-    node.poll({node.from(3, 1, RequestVoteResponse{true, false})});
+    node.poll({node.from(3, 2, RequestVoteResponse{true, false})});
     CHECK(role_of(node) == Role::follower);
     node.time_out();
-    node.poll({node.from(2, 1, pre_granted), node.from(4, 1, pre_granted)});
+    node.poll({node.from(2, 2, pre_granted), node.from(4, 2, pre_granted)});
     CHECK(role_of(node) == Role::candidate);
-    CHECK(term_of(node) == 2);
+    CHECK(term_of(node) == 3);
 }
 
 TEST_CASE("[PhD 9.6]: a grant binds nobody, and the next term does not begin with it") {
@@ -225,7 +226,7 @@ TEST_CASE("[PhD 6.2]: who has just won has an election timeout to be heard in") 
     Node node;
     node.poll();
     node.time_out();
-    node.poll({node.from(2, 0, lr::RequestVoteResponse{true, true})});
+    node.poll(node.pre_votes());
     node.advance(node.options.election_timeout_range.min - 1ms);
     node.poll({node.from(2, 1, lr::RequestVoteResponse{false, true})});
     REQUIRE(role_of(node) == Role::leader);

@@ -166,14 +166,14 @@ TEST_CASE("Figure 2, State: a candidate's own vote is durable before it asks for
     node.time_out();
     node.sent();
     SUBCASE("the disk works") {
-        node.poll({node.from(2, 0, pre_granted)});
+        node.poll(node.pre_votes());
         CHECK(take<RequestVote>(node).size() == 2);
         CHECK(node.disk.durable.term == Term{1});
         CHECK(vote_of(node) == 1);
     }
     SUBCASE("the disk fails") {
         node.disk.sync_fails = true;
-        node.poll({node.from(2, 0, pre_granted)});
+        node.poll(node.pre_votes());
         CHECK(node.sent().empty());
     }
 }
@@ -350,6 +350,7 @@ TEST_CASE("Figure 2, All servers: a higher term in any RPC is adopted, and makes
             CAPTURE(static_cast<int>(role));
             CAPTURE(row.name);
             Node node;
+            node.disk.written.term = Term{1};  // For term 0, see empty_replicas.cpp.
             bring_to(node, role);
             node.poll({node.from(2, 7, row.body)});
             CHECK(role_of(node) == Role::follower);
@@ -480,7 +481,7 @@ TEST_CASE("Figure 2, Candidates: they begin their election timeout anew") {
     node.poll();
     node.advance(500ms);
     node.now += 400ms;
-    node.poll({node.from(2, 0, pre_granted)});
+    node.poll(node.pre_votes());
     REQUIRE(role_of(node) == Role::candidate);
     node.advance(499ms);
     CHECK(role_of(node) == Role::candidate);
