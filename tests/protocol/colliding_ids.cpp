@@ -31,10 +31,17 @@ struct UnorderedId {
 
 /// It has `<`, but no other relational operator.
 struct CountedId {
-    static inline std::uint64_t comparisons = 0;
+    bool operator==(const CountedId& other) const { return counted(value == other.value); }
+    bool operator<(const CountedId& other) const { return counted(value < other.value); }
+
+    /// Fails at once, because a quadratic search would take minutes.
+    static bool counted(bool result) {
+        if (comparisons_left-- == 0) FAIL("ids are compared too often");
+        return result;
+    }
+
+    static inline std::uint64_t comparisons_left = 0;
     std::uint64_t value;
-    bool operator==(const CountedId& other) const { return ++comparisons, value == other.value; }
-    bool operator<(const CountedId& other) const { return ++comparisons, value < other.value; }
 };
 
 template <class Id>
@@ -195,14 +202,13 @@ TEST_CASE("ids are compared about n log n times in a replay, and never in steady
     inherit(node, count);
     for (std::uint64_t id = 1; id <= count; ++id) node.machine.pending.push_back({2 * id});
     node.poll();
-    CountedId::comparisons = 0;
+    CountedId::comparisons_left = 100 * count;
     apply_up_to(node, count + 1);
     CHECK(node.machine.states.size() == count + count / 2);  // All queued, and the odd ids applied.
-    CHECK(CountedId::comparisons < 100 * count);
 
-    CountedId::comparisons = 0;
+    CountedId::comparisons_left = 0;
     apply_up_to(node, 2 * count + 1);
-    CHECK(CountedId::comparisons == 0);
+    CHECK(node.machine.applied.size() == 2 * count);
 }
 
 }  // namespace
