@@ -48,6 +48,7 @@ using v0::ReportsSnapshotFailure;
 using v0::RequestVote;
 using v0::RequestVoteResponse;
 using v0::Role;
+using v0::SavesRaftSnapshots;
 using v0::Snapshot;
 using v0::Snapshotting;
 using v0::StateMachine;
