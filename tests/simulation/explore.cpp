@@ -90,11 +90,16 @@ TEST_CASE("replicas that can be exchanged are walked once") {
     Bounds bounds = bounds_of("replicas=3 terms=0 transitions=0 crashes=0 prevote=1");
     Exploration found = Explorer<DigestTest>(bounds).run();
     CHECK(found.complete);
-    CHECK(found.maximal == 4);  // As many as there are numbers of pre-candidates among three.
+    // Each is a follower, or a pre-candidate with no PreVote of the others or with one of the two.
+    // That makes 64 states, of which 16 differ in more than the replicas' names.
+    CHECK(found.maximal == 16);
 }
 
 TEST_CASE("PreVotes: every state of two terms keeps the laws" * doctest::skip(!asked().empty())) {
-    CHECK(walk(bounds_of("transitions=1 crashes=0 prevote=1")).complete);
+    Exploration found = walk(bounds_of("transitions=1 crashes=0 prevote=1"));
+    CHECK(found.complete);
+    CHECK(found.coverage[Event::election_won] > 0);
+    CHECK(found.coverage[Event::apply] > 0);
 }
 
 TEST_CASE("a snapshot instead of the log: every state keeps the laws" *

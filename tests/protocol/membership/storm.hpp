@@ -48,8 +48,6 @@ class Storm {
         : random_(seed), counts_(counts), group_(3, 3, options()), slow_(seed % 2 == 0) {
         for (MemberNode& node : group_.nodes) {
             node.options.seed = seed;
-            // A snapshot hides that a change was overwritten, so some runs take few of them.
-            if (seed % 3 == 0) node.options.snapshot_delta = 100;
             node.disk.delay = slow_ ? below(4) : 0;
         }
     }
@@ -87,13 +85,19 @@ class Storm {
         if (chance(10)) node.machine.pending.push_back({++commands_, commands_});
         if (chance(2)) {
             node.wire.wanted = any_membership();
-            if (chance(30)) group_.split(1U << (id - 1));
+            if (chance(30) && now_ >= split_until_) isolate(node);
         }
         if (chance(1)) node.wire.transfer_to = ReplicaId{below(size) + 1};
         if (below(1000) < 3) return restart(node);
-        if (below(1000) < 5) group_.split(below(1U << size));
-        if (below(1000) < 7) group_.split(0);
+        if (below(1000) < 5 && now_ >= split_until_) group_.split(below(1U << size));
+        if (below(1000) < 7 && now_ >= split_until_) group_.split(0);
         poll(node);
+    }
+
+    /// A leader's change is overwritten only if the others have the time to elect another leader.
+    void isolate(MemberNode& node) {
+        group_.split(1U << (node.id.value - 1));
+        if (node.boot().status().role == Role::leader && chance(40)) split_until_ = now_ + 2s;
     }
 
     void poll(MemberNode& node) {
@@ -453,6 +457,7 @@ class Storm {
     }
 
     std::mt19937_64 random_;
+    lr::Time split_until_;
     Counts& counts_;
     MemberGroup group_;
     bool slow_;  // Disks take their time.
