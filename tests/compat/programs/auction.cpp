@@ -83,9 +83,15 @@ struct Host {
     using Machine = lr::AnsweringMachine<State>;
     using Storage = lr::FileStorage<typename Machine::Transition, Members...>;
 
+    /// One replica of the archives has never run.
+    static lr::Directory& with_log(lr::Directory& its_directory) {
+        if (its_directory.read("log").empty()) Storage::create(its_directory);
+        return its_directory;
+    }
+
     Host(lr::ReplicaId id, const std::string& path, const auto& founders)
         : directory(path),
-          storage(directory),
+          storage(with_log(directory)),
           auction({}, path + "/state"),
           network{id},
           replica(id, founders, network, auction, storage) {}
