@@ -188,6 +188,26 @@ inline void add_runs(const Case& what, std::vector<CaseEdit>& edits) {
     }
 }
 
+/// Adds edits that replace the first steps, except for proposals, with an undisturbed election. A
+/// mere majority of founders needs several timeouts to elect a leader, and none can be deleted.
+inline void add_quick_foundings(const Case& what, std::vector<CaseEdit>& edits) {
+    constexpr std::ptrdiff_t steps_max = 40, steps_of_election = 2;
+    auto is_replaced = [](const ScheduleStep& op) { return op.step != Step::propose; };
+    const auto size = static_cast<std::ptrdiff_t>(what.schedule.size());
+    for (std::ptrdiff_t end = (std::min)(size, steps_max); end > 0; --end) {
+        const auto first = what.schedule.begin();
+        if (std::count_if(first, first + end, is_replaced) <= steps_of_election) return;
+        for (std::uint32_t replica = 0; replica < what.configuration.replicas; ++replica) {
+            edits.push_back([=](Case& edited) {
+                Schedule& steps = edited.schedule;
+                const auto last = steps.begin() + end;
+                steps.erase(std::remove_if(steps.begin(), last, is_replaced), last);
+                steps.insert(steps.begin(), {{Step::time_out, replica, 2}, {Step::run, 0, 99}});
+            });
+        }
+    }
+}
+
 /// Adds edits that use fewer replicas, or reset another field to its default.
 inline void add_simpler_configurations(const Case& what, std::vector<CaseEdit>& edits) {
     auto add = [&](const Configuration& changed) {
@@ -234,6 +254,7 @@ class TrialShrinks {
         : subject_(subject), trial_(std::move(trial)) {
         add_deletions(trial_.what, edits_);
         add_runs(trial_.what, edits_);
+        add_quick_foundings(trial_.what, edits_);
         add_simpler_configurations(trial_.what, edits_);
         add_simpler_steps(trial_.what, edits_);
     }
