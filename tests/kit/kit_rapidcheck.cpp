@@ -299,7 +299,8 @@ TEST_CASE("the report of a typical mistake names its cause") {
         {Mistake::nan, "Likely cause: the state is not equal to itself"},
         {Mistake::throws, "An exception was thrown: too large"}};
     for (const auto& cause : causes) {
-        Result result = check_store(cause.first, network, some(500));
+        // With some seeds, a failure needs a congested network, and so does not shrink as far.
+        Result result = check_store(cause.first, network, some(500), "seed=3");
         INFO(result.text);
         CHECK(!result.passed);
         CHECK(says(result, cause.second));
