@@ -518,7 +518,7 @@ class FileStorage {
     std::optional<std::string> snapshot_;  // The draft that the next sync writes.
     bool needs_rewrite_ = false;           // The file gets no more records, but is replaced.
     bool is_marked_ = false;               // No change in the file could be taken for a torn one.
-    bool works_ = true;  // False after the first error, for good: see Storage.
+    bool works_ = true;                    // False after the first error, for good: see Storage.
 };
 
 }  // namespace little_raft
