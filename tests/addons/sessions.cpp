@@ -1093,7 +1093,7 @@ class ClientRun {
         }
         return "nobody has applied all that is committed";
     }
-    const lrt::Coverage& coverage() { return simulator_->coverage(); }
+    const lrt::SimulationCoverage& coverage() { return simulator_->coverage(); }
 
     std::uint64_t different = 0;  // Requests in the log,
     std::uint64_t again = 0;      // ... and how often one of them is there again.
@@ -1134,7 +1134,7 @@ TEST_CASE("in clusters, whatever is asked for, all replicas answer alike") {
     settings.schedules = 1'000 / one_in;
     settings.timeline_directory = std::filesystem::temp_directory_path().string();
     for (auto& count : told) count = 0;
-    lrt::Result result = lrt::check<ClusterTest>(settings);
+    lrt::SimulationResult result = lrt::check<ClusterTest>(settings);
     CHECK_MESSAGE(result.passed, result.text);
     for (std::size_t i = 0; i < told.size(); ++i) {
         INFO(Report{.outcome = static_cast<Outcome>(i)});
@@ -1144,7 +1144,7 @@ TEST_CASE("in clusters, whatever is asked for, all replicas answer alike") {
 }
 
 TEST_CASE("clients that ask until they have an answer get one, and all is done exactly once") {
-    lrt::Coverage coverage;
+    lrt::SimulationCoverage coverage;
     std::uint64_t different = 0, again = 0, asked_again = 0, answered = 0, expired = 0;
     for (std::uint64_t index = 0; index < 500 / one_in; ++index) {
         ClientRun run(index);

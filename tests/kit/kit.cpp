@@ -40,7 +40,7 @@ TEST_CASE("only a random majority is healed, and the least that can do in half t
         CHECK(size >= 3);
         least += size == 3 ? 1 : 0;
         // They elected a leader, applied what it was given then, and answered a read.
-        const Coverage& seen = simulator.coverage();
+        const SimulationCoverage& seen = simulator.coverage();
         CHECK(seen[Event::proposed] > 0);
         CHECK(seen[Event::apply] >= static_cast<std::uint64_t>(size));
         CHECK(seen[Event::read_on_leader] + seen[Event::read_on_follower] > 0);
@@ -53,7 +53,7 @@ TEST_CASE("only a random majority is healed, and the least that can do in half t
 
 TEST_CASE("what was lost before all healed may wait for a heartbeat, what comes after must not") {
     // The answers of replica 1 are lost, so the leader takes its window to it for full.
-    Result result = replay<DigestTest>(
+    SimulationResult result = replay<DigestTest>(
         "replicas=4 snapshot_delta=8 snapshot_trailing=2 chunk_bytes=7 entries_per_message=2 "
         "inflight_messages=3 "
         "inflight_entries=100 uncommitted_entries=20 "
@@ -72,7 +72,7 @@ TEST_CASE("a replica hears of a failed sync in its next poll if it only applies 
     for (int i = 0; i < 24; ++i) schedule += "propose 0 3; ";
     schedule +=
         "end_sync 0 0; time_out 0 0; fail_sync 0 1; end_sync 0 0; time_out 0 0; end_sync 0 0;";
-    Result result =
+    SimulationResult result =
         replay<DigestTest>("replicas=1 uncommitted_entries=10000 async_disk=1", schedule, some(1));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.coverage[Event::failed_sync] == 1);
@@ -99,7 +99,7 @@ TEST_CASE("seeds matter: the same schedules of two seeds are not the same") {
     }
     CHECK(traces.size() == 100);
     Settings settings = some(20);
-    Result one = check<DigestTest>(settings);
+    SimulationResult one = check<DigestTest>(settings);
     settings.seed = 2;
     CHECK(check<DigestTest>(settings).coverage.to_text() != one.coverage.to_text());
 }
@@ -300,22 +300,22 @@ TEST_CASE("on an asynchronous disk a vote leaves once its sync has ended, and a 
 
 TEST_CASE("the number of threads changes nothing") {
     Settings settings = some(200);
-    Result one = check<DigestTest>(settings);
+    SimulationResult one = check<DigestTest>(settings);
     settings.threads = 3;
-    Result three = check<DigestTest>(settings);
+    SimulationResult three = check<DigestTest>(settings);
     CHECK(one.passed);
     CHECK(one.text == three.text);
 }
 
 TEST_CASE("a suite that never saw something fails and names it") {
-    Coverage coverage;
+    SimulationCoverage coverage;
     for (auto& count : coverage.events) count = 1;
     for (auto& count : coverage.laws) count = 1;
     CHECK(coverage.missing().empty());
     coverage[Event::append_torn] = 0;
     coverage[Law::liveness] = 0;
     CHECK(coverage.missing() == std::vector<std::string>{"appends torn by a crash", "Liveness"});
-    Coverage impossible;
+    SimulationCoverage impossible;
     impossible[Event::append_torn] = 1;
     CHECK(coverage.missing(impossible) == std::vector<std::string>{"Liveness"});
 }

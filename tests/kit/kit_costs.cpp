@@ -29,8 +29,8 @@ Configuration small_costs() {
     return is;
 }
 
-Coverage seen_by(const std::string& costs) {
-    Result result = replay<DigestTest>(
+SimulationCoverage seen_by(const std::string& costs) {
+    SimulationResult result = replay<DigestTest>(
         "finale=9 async_disk=1 snapshot_delta=0 entries_per_message=60 inflight_messages=256 "
         "inflight_entries=10000 uncommitted_entries=10000 " +
             costs,
@@ -78,7 +78,7 @@ TEST_CASE("costs that no cluster can bear are not judged") {
                               "delay_us=100000", "replicas=2 dead=1"}) {
         CAPTURE(costs);
         std::string text = std::string("finale=9 burst=100 ") + costs;
-        Result result = replay<DigestTest>(text, "", some(1));
+        SimulationResult result = replay<DigestTest>(text, "", some(1));
         CHECK_MESSAGE(result.passed, result.text);
         CHECK(result.coverage[Event::worked] == 0);
     }
@@ -99,7 +99,7 @@ TEST_CASE("a cluster at work bears slow disks, busy links, bursts, overload and 
 TEST_CASE("a replica that was away gets a snapshot, in chunks or whole") {
     std::string away = " dead=1 back_ms=1000 burst=10 every_ms=20 lasts_ms=2000";
     std::string snapshots = "finale=9 snapshot_delta=50 snapshot_trailing=10 save_ms=20 ";
-    Result chunks = replay<DigestTest>(
+    SimulationResult chunks = replay<DigestTest>(
         snapshots +
             "async_disk=1 chunk_bytes=1 snapshot_ms=1500 entries_per_message=60 "
             "inflight_messages=256 inflight_entries=10000 uncommitted_entries=10000" +
@@ -107,7 +107,7 @@ TEST_CASE("a replica that was away gets a snapshot, in chunks or whole") {
         "", some(1));
     CHECK_MESSAGE(chunks.passed, chunks.text);
     CHECK(chunks.coverage[Event::caught_up_at_work] == 1);
-    Result whole =
+    SimulationResult whole =
         replay<kit::BankTest>(snapshots +
                                   "snapshot_ms=10000 entries_per_message=60 inflight_messages=256 "
                                   "inflight_entries=10000 uncommitted_entries=10000" +

@@ -73,13 +73,13 @@ void fails(const Check& check, const std::string& words) {
 
 TEST_CASE_TEMPLATE("clusters of such machines break no law", S, DatabaseTest, StreamingTest) {
     // From 1,000 schedules on, each kind of restart and of overtaking must have happened.
-    Result result = check<S>(Settings::from_environment({.schedules = 1'000 / one_in}));
+    SimulationResult result = check<S>(Settings::from_environment({.schedules = 1'000 / one_in}));
     CHECK_MESSAGE(result.passed, result.text);
 }
 
 TEST_CASE("regression: under steady writes, a leader with a slow disk never answered a read") {
     // Its followers commit each entry long before its own machine may have it.
-    Result result = replay<DatabaseTest>(
+    SimulationResult result = replay<DatabaseTest>(
         "finale=9 async_disk=1 snapshot_delta=0 uncommitted_entries=1000 inflight_messages=256 "
         "sync_us=1000 slow=3 slow_times=100 every_ms=20 lasts_ms=3000",
         "");
@@ -90,7 +90,7 @@ TEST_CASE("regression: under steady writes, a leader with a slow disk never answ
 TEST_CASE("a cluster shows the mistakes of such machines") {
     auto broken_by = [](Mistake mistake) {
         Making making(mistake);
-        Result result = check<DatabaseTest>(
+        SimulationResult result = check<DatabaseTest>(
             {.timeline_directory = std::filesystem::temp_directory_path().string(),
              .shrinks = false});
         REQUIRE(result.failure);
@@ -105,7 +105,7 @@ TEST_CASE("a cluster shows the mistakes of such machines") {
 TEST_CASE("a cluster shows the mistakes of machines that stream") {
     auto broken_by = [](Mistake mistake) {
         Making making(mistake);
-        Result result = check<StreamingTest>(
+        SimulationResult result = check<StreamingTest>(
             {.timeline_directory = std::filesystem::temp_directory_path().string(),
              .shrinks = false});
         REQUIRE(result.failure);

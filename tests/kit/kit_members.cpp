@@ -141,7 +141,7 @@ TEST_CASE("the healed have a majority of every membership that may count, and of
 }
 
 TEST_CASE("messages, snapshots and a storage of the user's own that carry memberships pass") {
-    Result result = check<kit::KeepingTest>(some(300 / one_in));
+    SimulationResult result = check<kit::KeepingTest>(some(300 / one_in));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.coverage[Event::change_committed] > 0);
     result = check<kit::FileMembersTest>(some(24));
@@ -186,7 +186,7 @@ TEST_CASE("a membership that is lost in a message, or with a snapshot, is seen t
     Check contract = check_snapshots<kit::KeepingTest>();
     CHECK(!contract.passed);
     CHECK(contract.text.find("the membership nobody") != std::string::npos);
-    Result result = check<kit::KeepingTest>(some(500));
+    SimulationResult result = check<kit::KeepingTest>(some(500));
     REQUIRE(!result.passed);
     CHECK(result.failure->law == Law::snapshots_come_back);
 }
@@ -194,7 +194,7 @@ TEST_CASE("a membership that is lost in a message, or with a snapshot, is seen t
 TEST_CASE("regression: a removed replica that abandoned its old reads broke the liveness law") {
     // Replica 2 is removed while it is paused, and gives up two reads while the members serve
     // theirs.
-    Result result = replay<MembersTest>(
+    SimulationResult result = replay<MembersTest>(
         "replicas=4 newcomers=0 snapshot_delta=8 snapshot_trailing=2 chunk_bytes=7 "
         "entries_per_message=2 inflight_messages=3 inflight_entries=100 uncommitted_entries=20 "
         "flying_max=6 fifo=0 finale=0 leases=0 async_disk=0 long_polls=1 late=0 next_lives=0 "

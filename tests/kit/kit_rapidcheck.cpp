@@ -146,14 +146,14 @@ Settings some(std::uint64_t schedules) {
     return {.schedules = schedules, .timeline_directory = "kit_rapidcheck_timelines"};
 }
 
-Result check_store(Mistake planted, InjectedFaults faults, const Settings& settings,
-                   const std::string& rc_params = "") {
+SimulationResult check_store(Mistake planted, InjectedFaults faults, const Settings& settings,
+                             const std::string& rc_params = "") {
     mistake = planted;
     setenv("RC_PARAMS", rc_params.c_str(), 1);
     return check_with_rapidcheck<StoreTest>(faults, settings);
 }
 
-bool says(const Result& result, const std::string& words) {
+bool says(const SimulationResult& result, const std::string& words) {
     return result.text.find(words) != std::string::npos;
 }
 
@@ -224,7 +224,7 @@ TEST_CASE("a fault happens if and only if it is chosen") {
 }
 
 TEST_CASE("a correct machine passes with the faults of the network alone, in a few lines") {
-    Result result = check_store(Mistake::none, network, some(100));
+    SimulationResult result = check_store(Mistake::none, network, some(100));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.schedules == 100);
     CHECK(std::count(result.text.begin(), result.text.end(), '\n') <= 5);
@@ -249,7 +249,7 @@ TEST_CASE("a failure that does not repeat is reported without shrinking") {
 TEST_CASE("a correct machine passes with all faults, and prints all counters on request") {
     Settings settings = some(100);
     settings.prints_counters = true;
-    Result result = check_store(Mistake::none, InjectedFaults::all(), settings);
+    SimulationResult result = check_store(Mistake::none, InjectedFaults::all(), settings);
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(says(result, result.coverage.to_text()));
     CHECK(result.coverage[Event::crash] > 0);
@@ -257,13 +257,14 @@ TEST_CASE("a correct machine passes with all faults, and prints all counters on 
 }
 
 TEST_CASE("RC_PARAMS overrides the settings, and must be well-formed") {
-    Result result = check_store(Mistake::none, network, some(100), "seed=7 max_success=3");
+    SimulationResult result =
+        check_store(Mistake::none, network, some(100), "seed=7 max_success=3");
     CHECK(says(result, "3 schedules of seed 7 "));
     CHECK_THROWS(check_store(Mistake::none, network, some(1), "max_success=many"));
 }
 
 TEST_CASE("a failure shrinks to the smallest transition that causes it") {
-    Result result = check_store(Mistake::large_value, network, some(300));
+    SimulationResult result = check_store(Mistake::large_value, network, some(300));
     INFO(result.text);
     REQUIRE(!result.passed);
     CHECK(result.shortest.schedule.size() <= 3);
@@ -272,9 +273,9 @@ TEST_CASE("a failure shrinks to the smallest transition that causes it") {
 }
 
 TEST_CASE("a failure is reproduced by its RC_PARAMS and by its test case") {
-    Result result = check_store(Mistake::large_value, network, some(300));
+    SimulationResult result = check_store(Mistake::large_value, network, some(300));
     const std::string rc_params = text_between(result.text, "RC_PARAMS=\"", '"');
-    Result again = check_store(Mistake::large_value, network, some(300), rc_params);
+    SimulationResult again = check_store(Mistake::large_value, network, some(300), rc_params);
     CHECK(!again.passed);
     CHECK(steps_of(again.record) == steps_of(result.record));
 
@@ -300,7 +301,7 @@ TEST_CASE("the report of a typical mistake names its cause") {
         {Mistake::throws, "An exception was thrown: too large"}};
     for (const auto& cause : causes) {
         // With some seeds, a failure needs a congested network, and so does not shrink as far.
-        Result result = check_store(cause.first, network, some(500), "seed=3");
+        SimulationResult result = check_store(cause.first, network, some(500), "seed=3");
         INFO(result.text);
         CHECK(!result.passed);
         CHECK(says(result, cause.second));
@@ -310,7 +311,7 @@ TEST_CASE("the report of a typical mistake names its cause") {
 }
 
 TEST_CASE("a generator is asked again, and is blamed if it never gives a value") {
-    Result result = check_store(Mistake::filter, network, some(20));
+    SimulationResult result = check_store(Mistake::filter, network, some(20));
     CHECK_MESSAGE(result.passed, result.text);
     result = check_store(Mistake::empty_range, network, some(20));
     CHECK(!result.passed);
@@ -328,7 +329,7 @@ TEST_CASE("a generator of the wrong form is a mistake if there is no rc::Arbitra
 TEST_CASE("a machine that fails only sometimes gets a cause and a timeline") {
     for (std::uint64_t seed = 1; seed <= 5; ++seed) {
         coins = Random(seed);
-        Result result = check_store(Mistake::coin, network, some(20));
+        SimulationResult result = check_store(Mistake::coin, network, some(20));
         INFO(result.text);
         CHECK(says(result, "Likely cause: apply_transition is not deterministic"));
         CHECK(!result.timeline.empty());
@@ -336,9 +337,9 @@ TEST_CASE("a machine that fails only sometimes gets a cause and a timeline") {
 }
 
 TEST_CASE("the unshrunk case is reported if the shrunk case does not fail again") {
-    const Result found = check_store(Mistake::large_value, network, some(300));
+    const SimulationResult found = check_store(Mistake::large_value, network, some(300));
     REQUIRE(found.failure.has_value());
-    const Result result =
+    const SimulationResult result =
         detail::confirm<StoreTest>({}, found.shortest, *found.failure, some(1), 0);
     CHECK(steps_of(result.record) == steps_of(found.record));
 }
@@ -347,7 +348,7 @@ TEST_CASE("a report shows the proposals and starts after the faults, and an abso
     mistake = Mistake::omits;
     const Case empty = {{.replicas = 3, .snapshot_delta = 1, .snapshot_trailing = 1, .finale = 6},
                         {}};
-    const Result result = repeat<StoreTest>(empty, some(1));
+    const SimulationResult result = repeat<StoreTest>(empty, some(1));
     INFO(result.text);
     CHECK(says(result, ": is given "));
     CHECK(says(result, ": starts"));
@@ -389,7 +390,7 @@ TEST_CASE("a long step keeps its rare events, and all events of the replica that
 }
 
 TEST_CASE("transitions that were drawn from the state shrink") {
-    const Result result = check_store(Mistake::large_overwrite, network, some(2000));
+    const SimulationResult result = check_store(Mistake::large_overwrite, network, some(2000));
     CHECK_MESSAGE(says(result, "cannot overwrite 12345 with 990"), result.text);
     CHECK(result.shortest.schedule.size() < 15);
 }
@@ -407,7 +408,7 @@ TEST_CASE("a generator without the machine comes first, and has the same shrinks
 }
 
 TEST_CASE("a pending list that is never cleared fails before any schedule") {
-    const Result result = check_store(Mistake::keeps_pending, network, some(100));
+    const SimulationResult result = check_store(Mistake::keeps_pending, network, some(100));
     CHECK_FALSE(result.passed);
     CHECK_MESSAGE(says(result, "get_pending_transitions does not clear its list"), result.text);
 }
@@ -445,7 +446,7 @@ TEST_CASE("state comes before an operator== that the machine happens to have") {
 
 TEST_CASE("a clock that ticks only between two cases is found at the end") {
     mistake = Mistake::slow_clock;
-    const Result result = check_with_rapidcheck<StoreTest>(network, some(200));
+    const SimulationResult result = check_with_rapidcheck<StoreTest>(network, some(200));
     mistake = Mistake::none;
     CHECK_FALSE(result.passed);
     CHECK(result.schedules == 200);

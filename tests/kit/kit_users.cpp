@@ -22,7 +22,7 @@ using kit::some;
 namespace {
 template <class S>
 void passes(std::uint64_t schedules) {
-    Result result = check<S>(some(schedules));
+    SimulationResult result = check<S>(some(schedules));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.schedules == schedules);
 }
@@ -31,7 +31,7 @@ void passes(std::uint64_t schedules) {
 template <class S>
 Law fails(kit::Bug bug, std::uint64_t schedules, std::size_t steps_max) {
     kit::Planted planted(bug);
-    Result result = check<S>(some(schedules));
+    SimulationResult result = check<S>(some(schedules));
     REQUIRE(!result.passed);
     REQUIRE(result.failure.has_value());
     CHECK(result.shortest.schedule.size() <= steps_max);
@@ -41,8 +41,8 @@ Law fails(kit::Bug bug, std::uint64_t schedules, std::size_t steps_max) {
     CHECK(result.text.find(law.source) != std::string::npos);
     CHECK(result.record.invariant == law.name);
     CHECK(!result.record.steps.empty());
-    Result again = replay<S>(result.shortest.configuration.to_text(),
-                             to_text(result.shortest.schedule), some(1));
+    SimulationResult again = replay<S>(result.shortest.configuration.to_text(),
+                                       to_text(result.shortest.schedule), some(1));
     REQUIRE(!again.passed);
     CHECK(again.failure->law == result.failure->law);
     CHECK(again.failure->detail == result.failure->detail);
@@ -86,7 +86,7 @@ TEST_CASE("a machine that breaks its own invariant is seen through") {
 }
 
 TEST_CASE("regression: a law that was broken once and not again passed") {
-    Result result;
+    SimulationResult result;
     {
         kit::Planted planted(kit::Bug::unsteady);
         result = check<kit::BankTest>(some(200));
@@ -109,7 +109,7 @@ TEST_CASE("answers that are not those of the state are seen through") {
 TEST_CASE("answers from a stale cache are seen through, and told operation by operation") {
     CHECK(fails<kit::BankTest>(kit::Bug::caching, 300, 30) == Law::linearizability);
     kit::Planted planted(kit::Bug::caching);
-    Result result = check<kit::BankTest>(some(300));
+    SimulationResult result = check<kit::BankTest>(some(300));
     CHECK(result.text.find("not linearizable: ") != std::string::npos);
     CHECK(result.text.find(": transfer ") != std::string::npos);
 }
@@ -145,7 +145,7 @@ TEST_CASE("a cluster in which nobody is elected fails the liveness phase") {
 // ----- Histories ---------------------------------------------------------------------------------
 
 TEST_CASE("histories of right answers are decided, and any answer made wrong is noticed") {
-    Result result = check<kit::BankTest>(some(500));
+    SimulationResult result = check<kit::BankTest>(some(500));
     REQUIRE_MESSAGE(result.passed, result.text);
     std::uint64_t decided = result.coverage[Event::history_decided];
     MESSAGE(decided << " of 500 histories were decided");
@@ -173,7 +173,7 @@ TEST_CASE("histories of right answers are decided, and any answer made wrong is 
 
 TEST_CASE("an equal that sees nothing does not make a history broken") {
     kit::Planted planted(kit::Bug::blind);
-    Result result = check<kit::BankTest>(some(200));
+    SimulationResult result = check<kit::BankTest>(some(200));
     CHECK_MESSAGE(result.passed, result.text);
     CHECK(result.coverage[Event::history_undecided] > 0);
 }
@@ -183,9 +183,9 @@ TEST_CASE("an equal that sees nothing does not make a history broken") {
 TEST_CASE("the number of threads changes nothing that a failure says") {
     kit::Planted planted(kit::Bug::merging);
     Settings settings = some(200);
-    Result one = check<kit::BankTest>(settings);
+    SimulationResult one = check<kit::BankTest>(settings);
     settings.threads = 3;
-    Result three = check<kit::BankTest>(settings);
+    SimulationResult three = check<kit::BankTest>(settings);
     CHECK(!one.passed);
     CHECK(one.failed == three.failed);
     CHECK(one.text == three.text);
@@ -194,7 +194,7 @@ TEST_CASE("the number of threads changes nothing that a failure says") {
 
 TEST_CASE("the test case that a report gives compiles, and fails as the report says") {
     kit::Planted planted(kit::Bug::own_calls);
-    Result result = check<kit::TextTest>(some(200));
+    SimulationResult result = check<kit::TextTest>(some(200));
     REQUIRE(!result.passed);
     auto here = std::filesystem::absolute(test_paths::in_sources("tests/kit"));
     auto root = here.parent_path().parent_path();

@@ -151,10 +151,10 @@ void require_parts(const std::string& text, std::initializer_list<std::string_vi
         CHECK_MESSAGE(text.find(part) != text.npos, part, " is not in:\n", text);
 }
 
-Result finds(Mistake made, std::initializer_list<std::string_view> parts) {
+SimulationResult finds(Mistake made, std::initializer_list<std::string_view> parts) {
     mistake = made;
     ticks = 0;
-    Result result = check<LeasesTest>(usual());
+    SimulationResult result = check<LeasesTest>(usual());
     CHECK_FALSE(result.passed);
     require_parts(result.text, parts);
     return result;
@@ -192,7 +192,7 @@ TEST_CASE("a renewal that reads a clock is found") {
 
 TEST_CASE("a clock that ticks only between two schedules is found at the end") {
     mistake = Mistake::clock_ticks_between_runs;
-    const Result found = check<LeasesTest>({.schedules = 20});
+    const SimulationResult found = check<LeasesTest>({.schedules = 20});
     CHECK_FALSE(found.passed);
     CHECK(found.schedules == 20);
     require_parts(found.text, {"Likely cause: apply_transition reads a clock"});
@@ -202,7 +202,7 @@ TEST_CASE("a clock in whole seconds is named although its failure does not repea
     mistake = Mistake::clock_ticks_in_first_run;
     ticks = 0;
     // Run only the schedules, because the checks that precede them would use up the first tick.
-    const Result found = detail::run_blocks<LeasesTest>(usual());
+    const SimulationResult found = detail::run_blocks<LeasesTest>(usual());
     CHECK_FALSE(found.passed);
     CHECK(found.schedules == 1);
     require_parts(found.text, {"State Machine Safety", "does not fail every time",
@@ -210,10 +210,10 @@ TEST_CASE("a clock in whole seconds is named although its failure does not repea
 }
 
 TEST_CASE("a release that keeps the count is found, shrunk and replayed") {
-    const Result found =
+    const SimulationResult found =
         finds(Mistake::release_keeps_count, {"the count of leases is wrong", "Release {100"});
     CHECK(found.shortest.schedule.size() < 15);
-    const Result again = repeat<LeasesTest>(found.shortest, usual());
+    const SimulationResult again = repeat<LeasesTest>(found.shortest, usual());
     CHECK(steps_of(again.record) == steps_of(found.record));
     CHECK_FALSE(again.passed);
 }
@@ -222,14 +222,14 @@ TEST_CASE("a passing check counts changes, and warns of alternatives that made n
     Settings few = usual();
     few.schedules = 50;
     mistake = Mistake::none;
-    const Result seeing = check<LeasesTest>(few);
+    const SimulationResult seeing = check<LeasesTest>(few);
     CHECK_MESSAGE(seeing.passed, seeing.text);
     require_parts(seeing.text, {"\nChanged the state: Grant ", ", Renew ", ", Release "});
     CHECK_MESSAGE(seeing.text.find("Warning") == seeing.text.npos, seeing.text);
     CHECK(check_snapshots<LeasesTest>().passed);
 
     mistake = Mistake::test_guesses_ids;
-    const Result guessing = check<LeasesTest>(few);
+    const SimulationResult guessing = check<LeasesTest>(few);
     CHECK(guessing.passed);
     require_parts(guessing.text, {", Renew 0 of ", "Warning: Renew never changed the state",
                                   "Warning: Release never changed the state"});

@@ -17,7 +17,7 @@ IN_THE_MANUAL = """
     check_linearizability check_machine check_pending check_restarts check_restarts_on_memory_disk check_serialization
     check_snapshots check_storage check_storage_on_memory_disk check_with_rapidcheck repeat replay simulation_cases
 """
-IN_THEIR_SIGNATURES = "ClientCall Coverage Failure LinearizabilityLimits Result Schedule TransitionChoice"
+IN_THEIR_SIGNATURES = "ClientCall SimulationCoverage Failure LinearizabilityLimits SimulationResult Schedule TransitionChoice"
 # A ready-made subject, the function that rapidcheck looks up, and the internal namespaces.
 OTHERS = "DigestTest showValue detail value_detail"
 

@@ -240,7 +240,7 @@ Check check_wire(Twist chosen, std::uint64_t rounds = 20) {
     return check_cluster<BankTest, Wire>({&one, &two}, [] {}, {.rounds = rounds});
 }
 
-Result check_bank(Twist chosen, std::uint64_t schedules = 200, bool shrinks = false) {
+SimulationResult check_bank(Twist chosen, std::uint64_t schedules = 200, bool shrinks = false) {
     twist = chosen;
     applications = 0;
     Settings settings{.schedules = schedules, .timeline_directory = "mistakes_timelines"};
@@ -350,7 +350,7 @@ TEST_CASE("an exception in a trial that version 0.5.0 did not make causes only a
 }
 
 TEST_CASE("a failure that does not repeat is not shrunk") {
-    const Result result = check_bank(Twist::fails_once, 200, true);
+    const SimulationResult result = check_bank(Twist::fails_once, 200, true);
     fails(result, "does not fail every time");
     const int with_shrinking = applications;
     check_bank(Twist::fails_once);

@@ -78,9 +78,9 @@ void check_properties(Replicas& cluster, const Schedule& schedule) {
 }
 
 /// Checks the properties with only these faults. Returns how often each kind of event happened.
-Coverage check_clusters_with(InjectedFaults faults) {
+SimulationCoverage check_clusters_with(InjectedFaults faults) {
     setenv("RC_PARAMS", "max_success=500", 0);  // The number of cases, unless you set the variable.
-    Coverage seen;
+    SimulationCoverage seen;
     REQUIRE(rc::check(faults.to_text(), [&](std::uint32_t seed) {
         const auto replicas = *rc::gen::element<std::uint64_t>(3, 5);
         // The simulator causes none of the faults that are spared.
@@ -98,25 +98,25 @@ Coverage check_clusters_with(InjectedFaults faults) {
 // ----- The tests ---------------------------------------------------------------------------------
 
 TEST_CASE("dropped messages") {
-    const Coverage seen = check_clusters_with({.drop = true});
+    const SimulationCoverage seen = check_clusters_with({.drop = true});
     CHECK(seen[Event::drop] > 0);
     CHECK(seen[Event::duplicate] + seen[Event::overtaken] == 0);
 }
 
 TEST_CASE("duplicated messages") {
-    const Coverage seen = check_clusters_with({.duplicate = true});
+    const SimulationCoverage seen = check_clusters_with({.duplicate = true});
     CHECK(seen[Event::duplicate] > 0);
     CHECK(seen[Event::drop] + seen[Event::overtaken] == 0);
 }
 
 TEST_CASE("reordered messages") {
-    const Coverage seen = check_clusters_with({.reorder = true});
+    const SimulationCoverage seen = check_clusters_with({.reorder = true});
     CHECK(seen[Event::overtaken] > 0);  // A later message has arrived first.
     CHECK(seen[Event::drop] + seen[Event::duplicate] == 0);
 }
 
 TEST_CASE("crashes while messages are dropped, duplicated and reordered") {
-    const Coverage seen =
+    const SimulationCoverage seen =
         check_clusters_with({.drop = true, .duplicate = true, .reorder = true, .crash = true});
     CHECK(seen[Event::drop] > 0);
     CHECK(seen[Event::duplicate] > 0);

@@ -14,7 +14,7 @@ using namespace little_raft::testing::detail;
 namespace {
 /// Adds to both what a hundred clusters do; false: something was wrong.
 template <class S>
-bool add_to(std::uint64_t& hash, Coverage& coverage) {
+bool add_to(std::uint64_t& hash, SimulationCoverage& coverage) {
     for (std::uint64_t index = 0; index < 100; ++index) {
         Case drawn = draw_case(2014, index, SubjectTraits<S>::members_change);
         std::uint64_t traces[2] = {};
@@ -41,7 +41,7 @@ bool add_to(std::uint64_t& hash, Coverage& coverage) {
 
 int main() {
     std::uint64_t hash = 0;
-    Coverage coverage;
+    SimulationCoverage coverage;
     if (!add_to<DigestTest>(hash, coverage) || !add_to<MembersTest>(hash, coverage)) return 1;
     for (std::uint64_t count : coverage.events) hash = mix(hash, count);
     for (std::uint64_t count : coverage.laws) hash = mix(hash, count);

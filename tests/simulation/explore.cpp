@@ -173,7 +173,7 @@ TEST_CASE("what breaks is told by the shortest path, which can be repeated") {
         CHECK_FALSE(found.complete);
         REQUIRE(found.failure.has_value());
         CHECK(found.failure->law == Law::own_invariant);
-        Result again = repeat<CountTest>(found.counterexample, Settings{});
+        SimulationResult again = repeat<CountTest>(found.counterexample, Settings{});
         REQUIRE(again.failure.has_value());
         CHECK(again.failure->law == Law::own_invariant);
         // A timer; the request for a vote and its answer; the first append; two transitions; that

@@ -54,7 +54,7 @@ double seconds_since(std::chrono::steady_clock::time_point start) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
-void print_progress(const Coverage& coverage, std::uint64_t schedules, double seconds) {
+void print_progress(const SimulationCoverage& coverage, std::uint64_t schedules, double seconds) {
     std::printf("%8.0f s: %" PRIu64 " schedules (%.0f/s), %" PRIu64 " steps, %" PRIu64
                 " messages (%.0f/s), %" PRIu64 " elections won, %" PRIu64 " commits\n",
                 seconds, schedules, static_cast<double>(schedules) / seconds, coverage[Event::step],
@@ -73,12 +73,12 @@ int main(int count, char** values) {
     Settings& settings = arguments->settings;
     std::printf("seed %" PRIu64 ", %" PRIu64 " threads\n", settings.seed, settings.threads);
     settings.schedules = 1'000 * (settings.threads > 0 ? settings.threads : 1);
-    Coverage coverage;
+    SimulationCoverage coverage;
     std::uint64_t schedules = 0;
     auto start = std::chrono::steady_clock::now();
     double told = 0;
     do {
-        Result result = check<DigestTest>(settings);
+        SimulationResult result = check<DigestTest>(settings);
         coverage.add(result.coverage);
         schedules += result.schedules;
         if (result.passed) {
@@ -100,8 +100,8 @@ int main(int count, char** values) {
     print_progress(coverage, schedules, seconds_since(start));
     std::printf("%s", coverage.to_text().c_str());
     // What one of them cannot show the other can.
-    Coverage impossible = impossible_for<DigestTest>();
-    const Coverage other = impossible_for<MembersTest>();
+    SimulationCoverage impossible = impossible_for<DigestTest>();
+    const SimulationCoverage other = impossible_for<MembersTest>();
     for (std::size_t i = 0; i < event_kinds; ++i)
         impossible.events[i] = std::min(impossible.events[i], other.events[i]);
     for (std::size_t i = 0; i < law_kinds; ++i)

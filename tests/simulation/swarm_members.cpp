@@ -13,7 +13,7 @@ using little_raft::testing::detail::MembersTest;
 TEST_CASE("random schedules of changes and faults break no law, and healed majorities converge") {
     Settings settings = Settings::from_environment({.schedules = 4'000, .title = "swarm_members"});
     MESSAGE("LITTLE_RAFT_SEED=" << settings.seed << ", " << settings.schedules << " schedules");
-    Result result = check<MembersTest>(settings);
+    SimulationResult result = check<MembersTest>(settings);
     INFO(result.text);
     CHECK(result.passed);
     CHECK(result.schedules == settings.schedules);
@@ -26,12 +26,12 @@ TEST_CASE("programs that steer their replicas break no law") {
                                                     .title = "swarm_members_steered",
                                                     .steers = true});
     settings.schedules = (settings.schedules + 3) / 4;
-    Result result = check<MembersTest>(settings);
+    SimulationResult result = check<MembersTest>(settings);
     CHECK_MESSAGE(result.passed, result.text);
 }
 
 TEST_CASE("regression: a removed replica that came back with a later term deposed the leader") {
-    Result result = replay<MembersTest>(
+    SimulationResult result = replay<MembersTest>(
         "replicas=3 finale=11 async_disk=1 seed=872415837844917108",
         "time_out 2 0; deliver 0 0; deliver 0 0; deliver 0 0; time_out 0 0; deliver 0 0; "
         "time_out 0 0; deliver 0 0; deliver 0 0; deliver 0 0; deliver 0 0; deliver 0 0; "
@@ -43,7 +43,7 @@ TEST_CASE("regression: a removed replica that came back with a later term depose
 }
 
 TEST_CASE("regression: a replica that campaigned while it was removed deposed the leader") {
-    Result result = replay<MembersTest>(
+    SimulationResult result = replay<MembersTest>(
         "replicas=5 newcomers=2 flying_max=6 async_disk=1 seed=4392456766171812882",
         "fail_sync 0 0; time_out 1 0; run 0 57054; advance 0 8232; time_out 0 0; "
         "advance 0 36231; time_out 0 0; deliver 0 0; time_out 1 0; deliver 16 0; "

@@ -218,7 +218,7 @@ inline const char* name_of(Event event) {
 }  // namespace detail
 
 /// How often each event happened and each law was put to the test.
-struct Coverage {
+struct SimulationCoverage {
     std::array<std::uint64_t, detail::event_kinds> events{};
     std::array<std::uint64_t, detail::law_kinds> laws{};
 
@@ -227,13 +227,13 @@ struct Coverage {
     std::uint64_t& operator[](Law law) { return laws[static_cast<std::size_t>(law)]; }
     std::uint64_t operator[](Law law) const { return laws[static_cast<std::size_t>(law)]; }
 
-    void add(const Coverage& other) {
+    void add(const SimulationCoverage& other) {
         for (std::size_t i = 0; i < detail::event_kinds; ++i) events[i] += other.events[i];
         for (std::size_t i = 0; i < detail::law_kinds; ++i) laws[i] += other.laws[i];
     }
     /// The names of the events that never happened and of the laws never put to the test, less
     /// those that the subject cannot show.
-    std::vector<std::string> missing(const Coverage& impossible) const {
+    std::vector<std::string> missing(const SimulationCoverage& impossible) const {
         std::vector<std::string> names;
         for (std::size_t i = 0; i < detail::event_kinds; ++i) {
             if (events[i] + impossible.events[i] == 0)
@@ -245,7 +245,7 @@ struct Coverage {
         }
         return names;
     }
-    std::vector<std::string> missing() const { return missing(Coverage{}); }
+    std::vector<std::string> missing() const { return missing(SimulationCoverage{}); }
 
     std::string to_text() const {
         std::string text = "What happened:\n";

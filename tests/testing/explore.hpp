@@ -102,7 +102,7 @@ struct Exploration {
     std::uint64_t maximal = 0;
     std::uint64_t transitions = 0;   ///< The number of steps between states that were tried.
     std::uint64_t depth = 0;         ///< Steps in the longest path walked.
-    Coverage coverage;               ///< How often each kind of event happened.
+    SimulationCoverage coverage;     ///< How often each kind of event happened.
     std::optional<Failure> failure;  ///< The invariant that broke, if any.
     /// If a law broke: the shortest, unless it lies deeper than search_max states show.
     Case counterexample;
@@ -429,8 +429,8 @@ class Explorer {
         return used.term <= base_.term + bounds_.terms;
     }
 
-    /// Coverage counts from the start along a path, so the largest count stands for all.
-    static void merge(Coverage& all, const Coverage& path) {
+    /// SimulationCoverage counts from the start along a path, so the largest count stands for all.
+    static void merge(SimulationCoverage& all, const SimulationCoverage& path) {
         for (std::size_t i = 0; i < detail::event_kinds; ++i)
             all.events[i] = (std::max)(all.events[i], path.events[i]);
         for (std::size_t i = 0; i < detail::law_kinds; ++i)

@@ -40,8 +40,8 @@ class Ghost {
     }
 
     const std::optional<Failure>& failure() const { return failure_; }
-    Coverage& coverage() { return coverage_; }
-    const Coverage& coverage() const { return coverage_; }
+    SimulationCoverage& coverage() { return coverage_; }
+    const SimulationCoverage& coverage() const { return coverage_; }
     DiskImage& disk(std::size_t i) { return disks_[i]; }
     const DiskImage& disk(std::size_t i) const { return disks_[i]; }
     const std::vector<Committed>& committed() const { return committed_; }
@@ -712,7 +712,7 @@ class Ghost {
     std::vector<std::pair<Index, std::size_t>> just_saved_;    // ... those of snapshots,
     std::vector<std::size_t> just_committed_;                  // ... and changes.
     std::optional<Failure> failure_;
-    Coverage coverage_;
+    SimulationCoverage coverage_;
 };
 
 }  // namespace little_raft::testing::detail

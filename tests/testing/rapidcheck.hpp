@@ -71,7 +71,7 @@ class RapidcheckSearch {
         return rc::detail::configToMinimalString(only);
     }
 
-    Coverage coverage;            ///< Of the generated cases, without their shrinks.
+    SimulationCoverage coverage;  ///< Of the generated cases, without their shrinks.
     ChangeCounts changes;         ///< Of the same cases.
     std::uint64_t schedules = 0;  ///< How many cases were generated.
     std::size_t generated_steps = 0;
@@ -112,10 +112,10 @@ inline constexpr const char* generator_advice =
 
 /// The report of the case that a search has shrunk.
 template <class S>
-Result report_smallest(const RapidcheckSearch& search, const Settings& settings) {
+SimulationResult report_smallest(const RapidcheckSearch& search, const Settings& settings) {
     Case smallest = search.smallest;
     const std::uint64_t index = search.schedules > 0 ? search.schedules - 1 : 0;
-    Result result;
+    SimulationResult result;
     if (search.outcome.failure) {
         std::size_t used = as_size(search.outcome.coverage[Event::proposed]);
         erase_between(smallest.transitions, used, smallest.transitions.size());
@@ -142,13 +142,13 @@ Result report_smallest(const RapidcheckSearch& search, const Settings& settings)
 }
 
 template <class S>
-Result run_rapidcheck(InjectedFaults faults, Settings settings) {
-    Result clients;
+SimulationResult run_rapidcheck(InjectedFaults faults, Settings settings) {
+    SimulationResult clients;
     try {
         clients = check_hand_over<S>(settings);
         if (!clients.passed) return clients;
     } catch (const rc::GenerationFailure& failure) {
-        Result result;
+        SimulationResult result;
         result.passed = false;
         result.text = failure.what() + std::string(generator_advice);
         return result;
@@ -159,7 +159,7 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
     RapidcheckSearch search(settings);
     settings.seed = search.seed();
     const rc::detail::TestResult verdict = search.run(trial_subject<S>(), faults);
-    Result result;
+    SimulationResult result;
     if (search.outcome.failed()) {
         result = report_smallest<S>(search, settings);
     } else if (!verdict.is<rc::detail::SuccessResult>()) {
@@ -190,7 +190,7 @@ Result run_rapidcheck(InjectedFaults faults, Settings settings) {
 /// given faults. If a law breaks, rapidcheck shrinks the schedule and its transitions, and the
 /// result's text explains the failure. Throws if RC_PARAMS is malformed.
 template <class S>
-Result check_with_rapidcheck(
+SimulationResult check_with_rapidcheck(
     [[maybe_unused]] InjectedFaults faults = InjectedFaults::all(),
     [[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());

@@ -108,7 +108,7 @@ struct GeneratedTransition {
 struct TrialOutcome {
     std::optional<Failure> failure;
     std::optional<std::string> exception;  ///< What the user's code threw.
-    Coverage coverage;
+    SimulationCoverage coverage;
     bool generator_failed = false;  ///< The exception came from drawing a transition.
     ChangeCounts changes = {};
 

@@ -115,7 +115,7 @@ struct SimulationState {
     SimulationState& operator=(const SimulationState&) = delete;
 
     const std::optional<Failure>& failure() const { return ghost.failure(); }
-    Coverage& coverage() { return ghost.coverage(); }
+    SimulationCoverage& coverage() { return ghost.coverage(); }
 
     // ----- Replicas
 

@@ -84,7 +84,7 @@ class Simulator {
     /// The first law that broke.
     const std::optional<Failure>& failure() const { return s_.ghost.failure(); }
     /// How often each kind of event has happened.
-    Coverage& coverage() { return s_.ghost.coverage(); }
+    SimulationCoverage& coverage() { return s_.ghost.coverage(); }
     /// The observer that knows the committed log, and checks the invariants.
     const detail::Ghost& ghost() const { return s_.ghost; }
     /// The size and the limits of the cluster.

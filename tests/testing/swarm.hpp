@@ -285,10 +285,10 @@ inline constexpr const char* unsteady =
 }  // namespace detail
 
 /// The result of check, check_with_rapidcheck or replay.
-struct Result {
+struct SimulationResult {
     bool passed = true;           ///< Whether the check found no mistake.
     std::string text;             ///< For people: what was done and seen, or what went wrong.
-    Coverage coverage;            ///< How often each kind of event happened.
+    SimulationCoverage coverage;  ///< How often each kind of event happened.
     std::uint64_t schedules = 0;  ///< How many schedules were run.
 
     // These fields describe the first schedule that failed, if any did.
@@ -303,9 +303,9 @@ namespace detail {
 
 /// What a subject can never show, as counts that are not 0.
 template <class S>
-Coverage impossible_for() {
+SimulationCoverage impossible_for() {
     using Traits = SubjectTraits<S>;
-    Coverage coverage;
+    SimulationCoverage coverage;
     if (!Traits::snapshotting) {
         for (Event event : {Event::snapshot_created, Event::snapshot_installed,
                             Event::log_compacted, Event::entries_with_snapshot})
@@ -500,9 +500,9 @@ inline void blame(std::string& text, const std::string& cause) {
 
 /// Runs one case. If an invariant breaks, the result has a report and a timeline.
 template <class S>
-Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 0) {
+SimulationResult repeat(const Case& what, const Settings& settings, std::uint64_t index = 0) {
     detail::Watch watch;
-    Result result;
+    SimulationResult result;
     result.schedules = 1;
     detail::Record& record = result.record;
     Simulator<S> simulator(what.configuration, &record, what.transitions);
@@ -556,8 +556,8 @@ Result repeat(const Case& what, const Settings& settings, std::uint64_t index = 
 
 /// Runs a case from the two texts that a failure's report prints.
 template <class S>
-Result replay(const std::string& configuration_text, const std::string& schedule_text,
-              const Settings& settings = Settings::from_environment()) {
+SimulationResult replay(const std::string& configuration_text, const std::string& schedule_text,
+                        const Settings& settings = Settings::from_environment()) {
     auto configuration = Configuration::of(configuration_text);
     const std::size_t bar = schedule_text.find('|');
     auto schedule = detail::schedule_of(schedule_text.substr(0, bar));
@@ -565,7 +565,7 @@ Result replay(const std::string& configuration_text, const std::string& schedule
         detail::choices_of(bar == std::string::npos ? "" : schedule_text.substr(bar + 1));
     if (configuration && schedule && choices)
         return repeat<S>({*configuration, *schedule, *choices}, settings);
-    Result result;
+    SimulationResult result;
     result.passed = false;
     result.text = configuration ? "This is not a valid schedule: " + schedule_text
                                 : "This is not a valid configuration: " + configuration_text;
@@ -604,9 +604,9 @@ std::optional<Case> find_simpler(const Case& found, Law law, std::uint64_t seed)
 /// may need several runs to fail again, or the unshrunk case. The result is a failure even if no
 /// run fails.
 template <class S>
-Result reproduce(const Case& shortest, const Case& found, const Failure& failure,
-                 const Settings& settings, std::uint64_t index) {
-    Result result = repeat<S>(shortest, settings, index);
+SimulationResult reproduce(const Case& shortest, const Case& found, const Failure& failure,
+                           const Settings& settings, std::uint64_t index) {
+    SimulationResult result = repeat<S>(shortest, settings, index);
     Simulator<S> again(shortest.configuration, nullptr, shortest.transitions);
     if (!result.passed && !again.run(shortest.schedule) && again.failure()->law == failure.law)
         return result;
@@ -647,9 +647,9 @@ bool differs_a_second_later(const Case& what) {
 
 /// Reports a failure as reproduce() does, and tests whether a clock has caused a wrong state.
 template <class S>
-Result confirm(const Case& shortest, const Case& found, const Failure& failure,
-               const Settings& settings, std::uint64_t index) {
-    Result result = reproduce<S>(shortest, found, failure, settings, index);
+SimulationResult confirm(const Case& shortest, const Case& found, const Failure& failure,
+                         const Settings& settings, std::uint64_t index) {
+    SimulationResult result = reproduce<S>(shortest, found, failure, settings, index);
     const bool is_explained = result.text.find(not_deterministic) != std::string::npos;
     if (failure.detail != wrong_state || is_explained || !differs_a_second_later<S>(found))
         return result;
@@ -661,7 +661,7 @@ Result confirm(const Case& shortest, const Case& found, const Failure& failure,
 }
 
 /// Ends a check whose schedules have all passed. It does not wait for a clock to tick.
-inline void check_early_log(const ClockProbe& probe, Result& result) {
+inline void check_early_log(const ClockProbe& probe, SimulationResult& result) {
     if (!probe.differs_now()) return;
     result.passed = false;
     result.text =
@@ -671,7 +671,7 @@ inline void check_early_log(const ClockProbe& probe, Result& result) {
 }
 
 /// "65 steps to 2.", and what the report shows beyond these steps.
-inline std::string shrinking_text(std::size_t steps_before, const Result& result) {
+inline std::string shrinking_text(std::size_t steps_before, const SimulationResult& result) {
     std::string text = std::to_string(steps_before) + " steps to " +
                        std::to_string(result.shortest.schedule.size()) + ".\n";
     if (result.record.steps.empty() || !result.record.steps.back().healing) return text;
@@ -681,7 +681,7 @@ inline std::string shrinking_text(std::size_t steps_before, const Result& result
 }
 
 /// The text of a check that passed. `absent` names the optional members that the subject lacks.
-inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
+inline std::string summary(std::uint64_t schedules, const SimulationCoverage& coverage,
                            const ChangeCounts& changes, const std::string& absent,
                            const Settings& settings) {
     auto counts = [&](std::initializer_list<Event> events) {
@@ -713,8 +713,8 @@ inline std::string summary(std::uint64_t schedules, const Coverage& coverage,
 
 /// The checks that use raft_submit, which come before the schedules.
 template <class S>
-Result check_hand_over([[maybe_unused]] const Settings& settings) {
-    Result result;
+SimulationResult check_hand_over([[maybe_unused]] const Settings& settings) {
+    SimulationResult result;
     if constexpr (SubjectTraits<S>::submits) {
         Watch watch;
         result.text = find_hand_over_fault<S>(settings.seed);
@@ -729,8 +729,8 @@ Result check_hand_over([[maybe_unused]] const Settings& settings) {
 
 /// Shrinks a failed case, and reports it. The result is a failure even if the case passes now.
 template <class S>
-Result explain(const Case& found, const Failure& failure, const Settings& settings,
-               std::uint64_t index = 0) {
+SimulationResult explain(const Case& found, const Failure& failure, const Settings& settings,
+                         std::uint64_t index = 0) {
     Watch watch;
     Law law = failure.law;
     // No smaller case can be trusted if the failure does not even repeat.
@@ -743,7 +743,7 @@ Result explain(const Case& found, const Failure& failure, const Settings& settin
         auto cost = [](const Case& c) { return c.schedule.size() + 2 * c.configuration.replicas; };
         if (cost(other) < cost(shortest)) shortest = std::move(other);
     }
-    Result result = detail::confirm<S>(shortest, found, failure, settings, index);
+    SimulationResult result = detail::confirm<S>(shortest, found, failure, settings, index);
     if (shrinks && !result.record.invariant.empty())
         result.text += "Shrunk from " + detail::shrinking_text(found.schedule.size(), result);
     return result;
@@ -753,7 +753,7 @@ inline constexpr std::uint64_t block_size = 16;
 
 /// Consecutive schedules, run by one thread up to the first that fails.
 struct Block {
-    Coverage coverage;
+    SimulationCoverage coverage;
     std::uint64_t schedules = 0;
     std::optional<std::uint64_t> failed;
     Failure failure;
@@ -793,7 +793,7 @@ Block run_block(const Settings& settings, std::uint64_t first, std::uint64_t end
 }
 
 template <class S>
-Result run_blocks(const Settings& settings) {
+SimulationResult run_blocks(const Settings& settings) {
     std::vector<Block> blocks(
         static_cast<std::size_t>((settings.schedules + block_size - 1) / block_size));
     std::atomic<std::size_t> next{0};
@@ -811,7 +811,7 @@ Result run_blocks(const Settings& settings) {
     };
     threading::run(settings.threads, work);
 
-    Result result;
+    SimulationResult result;
     detail::ChangeCounts changes;
     for (const Block& block : blocks) {
         changes.add(block.changes);
@@ -819,7 +819,7 @@ Result run_blocks(const Settings& settings) {
         result.schedules += block.schedules;
         if (!block.failed) continue;
         Case failed = case_of<S>(settings, *block.failed);
-        Result told = explain<S>(failed, block.failure, settings, *block.failed);
+        SimulationResult told = explain<S>(failed, block.failure, settings, *block.failed);
         told.coverage = result.coverage;
         told.schedules = result.schedules;
         return told;
@@ -840,12 +840,12 @@ Result run_blocks(const Settings& settings) {
 /// Runs the schedules of a seed on clusters of the subject's machine, up to the first that breaks a
 /// law. Same settings, same result, however many threads.
 template <class S>
-Result check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
+SimulationResult check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());
     if constexpr (detail::SubjectCheck<S>::passes) {
-        Result clients = detail::check_hand_over<S>(settings);
+        SimulationResult clients = detail::check_hand_over<S>(settings);
         if (!clients.passed) return clients;
-        Result result = detail::run_blocks<S>(settings);
+        SimulationResult result = detail::run_blocks<S>(settings);
         result.text += clients.text;
         return result;
     } else {

@@ -218,7 +218,7 @@ class Work {
 
     /// Counts the kinds of stress that this workload has covered.
     void count() {
-        Coverage& coverage = s_.coverage();
+        SimulationCoverage& coverage = s_.coverage();
         Duration long_time = ElectionTimeoutRange{}.min;
         Duration burst = static_cast<std::int64_t>(is_.burst) * costs_.apply(leader_);
         ++coverage[Event::worked];

@@ -212,7 +212,7 @@ class Narrator {
     raft::ReplicaId id_;
     raft::Status before_;
     kit::detail::DiskImage disk_before_;
-    kit::Coverage counts_before_;
+    kit::SimulationCoverage counts_before_;
     std::vector<std::size_t> writes_, reads_;  // The numbers of those that were open before.
     std::size_t first_new_write_, first_new_read_;
 };

@@ -99,7 +99,7 @@ inline Json line_view(const Journal::Line& line) {
 }
 
 /// How often each listed law was checked, and then all others together.
-inline Json checks_view(const kit::Coverage& counts) {
+inline Json checks_view(const kit::SimulationCoverage& counts) {
     std::vector<Json> checks;
     std::uint64_t others = 0;
     for (std::size_t k = 0; k < kit::detail::law_kinds; ++k)

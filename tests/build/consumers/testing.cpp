@@ -29,7 +29,8 @@ struct SumTest : little_raft::testing::Subject<Sum> {
 }  // namespace
 
 int main() {
-    little_raft::testing::Result result = little_raft::testing::check<SumTest>({.schedules = 20});
+    little_raft::testing::SimulationResult result =
+        little_raft::testing::check<SumTest>({.schedules = 20});
     std::puts(result.passed && result.schedules == 20 ? LITTLE_RAFT_VERSION : result.text.c_str());
     return result.passed ? 0 : 1;
 }

@@ -5,11 +5,12 @@
 
 namespace little_raft::testing {
 
-#define LITTLE_RAFT_COMPILED(keyword, S)                                            \
-    keyword template class Simulator<S>;                                            \
-    keyword template Result check<S>(const Settings&);                              \
-    keyword template Result repeat<S>(const Case&, const Settings&, std::uint64_t); \
-    keyword template Result replay<S>(const std::string&, const std::string&, const Settings&)
+#define LITTLE_RAFT_COMPILED(keyword, S)                                                      \
+    keyword template class Simulator<S>;                                                      \
+    keyword template SimulationResult check<S>(const Settings&);                              \
+    keyword template SimulationResult repeat<S>(const Case&, const Settings&, std::uint64_t); \
+    keyword template SimulationResult replay<S>(const std::string&, const std::string&,       \
+                                                const Settings&)
 
 LITTLE_RAFT_COMPILED(extern, DigestTest);
 LITTLE_RAFT_COMPILED(extern, detail::MembersTest);
