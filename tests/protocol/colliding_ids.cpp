@@ -196,6 +196,17 @@ TEST_CASE("an abandoned transition no longer withholds the reports for its id") 
     CHECK(states_of(node, 8) == States{queued});
 }
 
+TEST_CASE("ids that arrive out of order during a replay are all found") {
+    lr::detail::Outstanding<std::uint64_t> outstanding;
+    const auto id_at = [](std::uint64_t count) { return count * 37 % 101; };  // A permutation.
+    for (std::uint64_t count = 1; count <= 100; ++count) {
+        outstanding.add({{1}, {count}}, MachineWithId<std::uint64_t>::Transition{id_at(count)}, 1);
+        if (count % 7 > 3) continue;  // Sometimes several ids arrive together.
+        for (std::uint64_t other = 1; other <= 100; ++other)
+            REQUIRE(outstanding.has_id(id_at(other)) == (other <= count));
+    }
+}
+
 TEST_CASE("ids are compared about n log n times in a replay, and never in steady state") {
     constexpr std::uint64_t count = 100'000;
     NodeWithId<CountedId> node(1, {2, 3}, {.uncommitted_entries_max = 3 * count});
