@@ -238,7 +238,7 @@ class AnsweringMachine : public M {
     /// the replica ends all calls.
     Time poll(auto& replica, Time now) {
         advance_raft_calls(now);
-        const Time next = replica.poll(now);
+        const Time next = stop_raft_calls_on_exception([&] { return replica.poll(now); });
         set_raft_stopped(replica.status().fault.has_value());
         return next_raft_poll(next, now);
     }
@@ -248,7 +248,10 @@ class AnsweringMachine : public M {
     void start(auto& replica) {
         RaftWaiter<AnsweringMachine> waiter{*this};
         set_raft_stopped(false);
-        replica.start(waiter);
+        stop_raft_calls_on_exception([&] {
+            replica.start(waiter);
+            return true;
+        });
         set_raft_stopped(true);
     }
 
@@ -292,6 +295,19 @@ class AnsweringMachine : public M {
         }
     };
 
+    /// An exception stops the replica, so no call may wait for it any longer.
+    auto stop_raft_calls_on_exception(auto work) {
+#ifdef __cpp_exceptions
+        try {
+            return work();
+        } catch (...) {
+            set_raft_stopped(true);
+            throw;
+        }
+#else
+        return work();
+#endif
+    }
     void set_raft_stopped(bool stopped) {
         raft_writes_.set_closed(stopped);
         raft_reads_.set_closed(stopped);

@@ -81,12 +81,12 @@ struct AnyEmptyBase {
     }
 };
 struct Unrelated {};
+/// This limit spares the compiler long arrays.
+inline constexpr std::size_t members_max = 100;
 
-/// Counts the members of a plain struct, up to a limit that spares the compiler long arrays. A base
-/// class counts as one member, unless it is empty.
+/// Counts the members of a plain struct. A base class counts as one member, unless it is empty.
 template <class X, class... Before>
 constexpr std::size_t count_members() {
-    constexpr std::size_t members_max = 100;
     constexpr bool takes_anything = requires { X{Before{}..., Unrelated{}}; };
     if constexpr (sizeof...(Before) == members_max)
         return 0;
@@ -98,10 +98,40 @@ constexpr std::size_t count_members() {
         return 0;
 }
 
+struct AnyLeaf {
+    template <class Member>
+    requires(!std::is_aggregate_v<Member>) operator Member() const { std::abort(); }
+};
+struct AnyEmptyStruct {
+    template <class Member>
+    requires(std::is_aggregate_v<Member>&& std::is_empty_v<Member>) operator Member() const {
+        std::abort();
+    }
+};
+
+/// Counts the values in X, with its bases and nested structs flattened. Braces may be left out
+/// around those, so each value takes one initializer. The result is at most members_max.
+template <class X, class... Before>
+constexpr std::size_t count_leaves() {
+    if constexpr (!std::is_aggregate_v<X>)
+        return 1;
+    else if constexpr (sizeof...(Before) == members_max)
+        return 0;
+    else if constexpr (requires { X{Before{}..., AnyLeaf{}}; })
+        return 1 + count_leaves<X, Before..., AnyLeaf>();
+    else if constexpr (requires { X{Before{}..., AnyEmptyStruct{}}; })
+        return count_leaves<X, Before..., AnyEmptyStruct>();
+    else
+        return 0;
+}
+
 template <class X>
 struct MemberCheck : Inspector {
-    void operator()(const auto&... values) {
-        static_assert(sizeof...(values) >= count_members<X>(),
+    static const auto& omit(const auto& member) { return member; }
+    template <class... Listed>
+    void operator()(const Listed&...) {
+        static_assert(sizeof...(Listed) >= count_members<X>() &&
+                          (std::size_t{0} + ... + count_leaves<Listed>()) >= count_leaves<X>(),
                       "little_raft: fields() must list all members of the struct in one call; to "
                       "leave one out on purpose, list it as bytes.omit(value.member)");
         was_called = true;

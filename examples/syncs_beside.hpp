@@ -45,7 +45,7 @@ class SyncsBeside : public Disk {
         if (!worker_.joinable()) {  // No sync is running, so this call starts one.
             done_ = false;
             worker_ = std::thread([this] {
-                durable_ = Disk::sync();
+                durable_ = sync_here();
                 done_ = true;
                 wake_();  // The next poll asks again.
             });
@@ -56,6 +56,19 @@ class SyncsBeside : public Disk {
     }
 
  private:
+    /// Nobody could catch an exception in the other thread, so it counts as a failed sync.
+    bool sync_here() {
+#ifdef __cpp_exceptions
+        try {
+            return Disk::sync();
+        } catch (...) {
+            return false;
+        }
+#else
+        return Disk::sync();
+#endif
+    }
+
     std::function<void()> wake_;
     std::thread worker_;
     bool durable_ = false;

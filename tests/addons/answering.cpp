@@ -5,6 +5,7 @@
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
+#include <any>
 #include <array>
 #include <atomic>
 #include <deque>
@@ -318,6 +319,22 @@ TEST_CASE("start ends a call at its timeout although the replica wants no poll")
     SleepingReplica replica{outcomes};
     machine.start(replica);
     CHECK(outcomes == Outcomes{Outcome::no_effect});
+}
+
+TEST_CASE("an exception from the replica ends all calls") {
+    struct Throwing {
+        [[noreturn]] static void fail() { throw std::runtime_error("it threw"); }
+        Time poll(Time) { fail(); }
+        void start(const std::any&) { fail(); }
+        Status status() const { return {}; }
+    } replica;
+    Outcomes outcomes;
+    Machine machine;
+    machine.submit(1, 1h, note_in(outcomes));
+    SUBCASE("in poll") { CHECK_THROWS_WITH(machine.poll(replica, Time{}), "it threw"); }
+    SUBCASE("in start") { CHECK_THROWS_WITH(machine.start(replica), "it threw"); }
+    machine.submit(2, 1h, note_in(outcomes));
+    CHECK(outcomes == Outcomes{Outcome::no_effect, Outcome::no_effect});
 }
 
 TEST_CASE("start answers the clients of several threads, and refuses calls afterwards") {

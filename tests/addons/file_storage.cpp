@@ -298,3 +298,13 @@ TEST_CASE("the requests of sessions keep their stored format") {
     const SessionState<NoAnswer> unanswered{9, {{{1}, 2, 3, {{4, {}}}}}};
     CHECK(decode<SessionState<NoAnswer>>(encode(unanswered)) == unanswered);
 }
+
+TEST_CASE("an exception in the other thread is a failed sync") {
+    struct Throwing {
+        bool sync() { throw std::bad_alloc(); }
+    };
+    little_raft::SyncsBeside<Throwing> storage(std::function<void()>([] {}));
+    std::optional<bool> synced;
+    while (!(synced = storage.sync())) std::this_thread::yield();
+    CHECK_FALSE(*synced);
+}

@@ -176,6 +176,26 @@ TEST_CASE("a variant may gain or rename an alternative, but not move one") {
     CHECK(first_in<std::variant<Amount<8>, Amount<9>>>(disk).index() == 1);
 }
 
+TEST_CASE("an alternative that was appended is protected too") {
+    MemoryDisk disk = disk_with(std::variant<Deposit>{Deposit{30}});
+    CHECK(first_in<std::variant<Deposit, std::int32_t>>(disk).index() == 0);
+    CHECK_THROWS_WITH((Files<std::variant<Deposit, float>>{disk}), Contains("different type"));
+}
+
+TEST_CASE("a vote at the end of an earlier release's log is protected from the first start on") {
+    MemoryDisk disk;
+    Files<int>::create(disk);
+    // The second kind of record is a vote.
+    using Vote = Pair<Term, std::optional<ReplicaId>>;
+    add_record(disk, encode(std::variant<Noop, Vote>{Vote{Term{3}, ReplicaId{2}}}));
+    const std::size_t end_of_vote = disk.read("log").size();
+    CHECK(Files<int>(disk).load().term == Term{3});
+    std::string log = disk.read("log");
+    log[end_of_vote - 1] ^= 1;
+    REQUIRE(replace_file(disk, "log", log));
+    CHECK_THROWS_WITH(Files<int>{disk}, Contains("damaged"));
+}
+
 TEST_CASE("a type may change while nothing of it is stored") {
     MemoryDisk disk;
     Files<float>::create(disk);

@@ -146,6 +146,26 @@ TEST_CASE("a numbered request without a session expires, and one without a numbe
     CHECK(counter.count == 2);
 }
 
+TEST_CASE("a numbered request without a session is never confirmed") {
+    struct Listener {
+        using Transition = Add;
+        void apply_transition(const Add&) { FAIL("it was applied"); }
+        std::vector<Request> get_pending_transitions() { return {{ClientId{}, 7, 7, Add{2}}}; }
+        void register_transition_state(std::uint64_t, TransitionState state) {
+            states.push_back(state);
+        }
+        std::vector<TransitionState> states;
+    };
+    using enum TransitionState;
+    Sessions<Listener> machine;
+    const Request taken = machine.get_pending_transitions().at(0);
+    for (const TransitionState state : {queued, committed})
+        machine.register_transition_state(taken.get_id(), state);
+    machine.apply_transition(taken);
+    machine.register_transition_state(taken.get_id(), applied);
+    CHECK((machine.machine().states == std::vector{queued, abandoned_malformed}));
+}
+
 TEST_CASE("an entry that an earlier release logged without a session is still applied") {
     Current machine;
     machine.apply_transition({ClientId{}, 7, 7, Add{2}});

@@ -196,6 +196,23 @@ TEST_CASE("an abandoned transition no longer withholds the reports for its id") 
     CHECK(states_of(node, 8) == States{queued});
 }
 
+TEST_CASE("ids are told apart by ==, whatever their < does") {
+    struct CoarseId {
+        bool operator==(const CoarseId&) const = default;
+        bool operator<(const CoarseId& other) const { return value / 10 < other.value / 10; }
+        std::uint64_t value;
+    };
+    const auto check = []<class Id>(std::type_identity<Id>) {
+        lr::detail::Outstanding<Id> outstanding;
+        for (const std::uint64_t id : {14U, 12U})
+            outstanding.add({{1}, {30 - id}}, typename MachineWithId<Id>::Transition{id}, 1);
+        for (std::uint64_t id = 10; id < 16; ++id)
+            CHECK(outstanding.has_id(Id{id}) == (id == 12 || id == 14));
+    };
+    check(std::type_identity<CoarseId>());
+    check(std::type_identity<std::variant<std::uint64_t, std::vector<UnorderedId>>>());
+}
+
 TEST_CASE("ids that arrive out of order during a replay are all found") {
     lr::detail::Outstanding<std::uint64_t> outstanding;
     const auto id_at = [](std::uint64_t count) { return count * 37 % 101; };  // A permutation.

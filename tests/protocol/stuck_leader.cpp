@@ -80,6 +80,30 @@ TEST_CASE("a leader stays if only a minority is stuck") {
     CHECK_FALSE(Leader({2, 3, 4, 5}).leads_after(60s, {stuck, stuck, stuck, healthy}));
 }
 
+TEST_CASE("a large entry gets time for its size, and a snapshot is no stuck entry") {
+    struct Large {
+        std::uint64_t get_size() const { return 100 << 16; }
+    };
+    lr::detail::Log<lr::Entry<Large>> log;
+    log.append({{1}, Large{}});
+    lr::Status status;
+    status.id = {1};
+    status.last_log_index = log.last.index;
+    for (std::uint64_t id = 1; id <= 3; ++id) {
+        status.progress.push_back({.id = {id}, .votes = true});
+        if (id > 1) status.progress.back().internal.rejected = lr::Time(1s);
+    }
+    const auto timeouts_until_stuck = [&] {
+        lr::detail::Health health;
+        int timeouts = 1;
+        while (timeouts < 1000 && !health.check_is_stuck(status, log, {})) ++timeouts;
+        return timeouts;
+    };
+    CHECK(timeouts_until_stuck() == 116);
+    status.progress.back().state = lr::Progress::snapshot;
+    CHECK(timeouts_until_stuck() == 1000);
+}
+
 TEST_CASE("a leader stays if nobody can be elected without it") {
     CHECK(Leader({2}).leads_after(60s, {stuck}));
 }

@@ -429,7 +429,7 @@ class Explorer {
         return used.term <= base_.term + bounds_.terms;
     }
 
-    /// SimulationCoverage counts from the start along a path, so the largest count stands for all.
+    /// Coverage counts from the start along a path, so the largest count stands for all.
     static void merge(SimulationCoverage& all, const SimulationCoverage& path) {
         for (std::size_t i = 0; i < detail::event_kinds; ++i)
             all.events[i] = (std::max)(all.events[i], path.events[i]);

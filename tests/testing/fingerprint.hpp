@@ -90,7 +90,7 @@
 //   Applier: pace_ batch_end_ left_some_
 //   Pace: entries_max_ tick_ early_polls_ wrote_ ended_early_
 //   Health: disk_watch_ disk_hangs_ stalled_timeouts_ elections_skipped_ reached_
-//     stuck_timeouts_
+//     stuck_timeouts_ was_stuck_
 //   DiskWatch: round_began round_end last_round target target_since longest_round
 //   SnapshotPolicy: snapshot_bytes_ behind_ since_ covered_ backoff_ retry_at_ requested_
 //     why_requested_ excess_ found_
