@@ -24,6 +24,7 @@ REQUIRED_MEMBERS = {
     "get_id", "Transition", "register_transition_state", "apply_transition", "get_pending_transitions",
     "send_message", "receive_messages", "halt", "register_leader",
 }  # fmt: skip
+STANDARD_MEMBERS = {"valueless_by_exception"}  # By this member, the header recognizes a std::variant.
 OPTIONAL_MEMBERS = {
     "get_size", "register_raft_position", "get_raft_fault",
     "SnapshotData", "create_snapshot", "get_snapshot", "set_snapshot",
@@ -118,7 +119,7 @@ def pinned(what: str, found: list[str], expected: list[str]) -> tuple[bool, str]
 
 
 def interface_checks(text: str) -> list[tuple[bool, str]]:
-    optional = members_of_user_types(text) - REQUIRED_MEMBERS
+    optional = members_of_user_types(text) - REQUIRED_MEMBERS - STANDARD_MEMBERS
     return [
         pinned("optional members of users' types", sorted(optional), sorted(OPTIONAL_MEMBERS)),
         pinned("fields of Options", fields_of_options(text), OPTIONS_FIELDS),
