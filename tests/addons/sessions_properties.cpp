@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <optional>
 #include <ostream>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -125,7 +126,10 @@ TEST_CASE("a snapshot damaged in any way is refused, or taken for what it says")
             if (!other.fault()) RC_ASSERT(other.get_snapshot()->data == damaged);
             for (const Asked& asked : {opening(1), request(1, 1, 1), request(2, 3, 2)})
                 other.apply_transition(asked);
-            static_cast<void>(other.create_snapshot(Index{2}, Term{1}));
+            if (other.fault())
+                RC_ASSERT_THROWS_AS(other.create_snapshot(Index{2}, Term{1}), std::runtime_error);
+            else
+                static_cast<void>(other.create_snapshot(Index{2}, Term{1}));
             RC_ASSERT(other.get_snapshot().has_value() == !other.fault());
         }
     });
