@@ -46,12 +46,12 @@ little_raft_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_testing', little_raft_testing_dep)
 
-# The add-ons get names with a prefix, so an add-on that includes the encoding must use that name too.
-foreach addon : ['answering.hpp', 'encoding.hpp', 'file_storage.hpp', 'sessions.hpp', 'syncs_beside.hpp']
+# The add-ons get names with a prefix, so an add-on that includes another must use its name too.
+foreach addon : ['answering.hpp', 'encoding.hpp', 'exactly_once.hpp', 'file_storage.hpp', 'sessions.hpp', 'syncs_beside.hpp']
     configure_file(
         input: 'examples' / addon,
         output: 'little_raft_' + addon,
-        command: ['sed', 's/^#include "encoding.hpp"/#include "little_raft_encoding.hpp"/', '@INPUT@'],
+        command: ['sed', '-E', '/^#include "(answering|encoding|sessions).hpp"/s/"/"little_raft_/', '@INPUT@'],
         capture: true,
         install_dir: get_option('includedir'),
     )

@@ -8,10 +8,11 @@
 //
 //     little_raft::AnsweringMachine<Counter> counter;
 //     little_raft::Replica replica{id, peers, network, counter};
-//     counter.submit(5, 1s, [](little_raft::RaftCallOutcome outcome, const int* sum) { ... });
+//     counter.submit(5, 1s, [](little_raft::RaftCallStatus status, const int* sum) { ... });
 //     counter.start(replica);  // or counter.poll(replica, now) in your event loop
 //
-// A call is neither retried nor forwarded to the leader. See guide/clients.md.
+// A call is neither retried nor forwarded to the leader, and exactly_once.hpp makes it safe for a
+// client to retry. See guide/clients.md.
 //
 // Copy this file next to little_raft.hpp; it needs nothing else.
 //
@@ -27,6 +28,7 @@
 #include <optional>
 #include <random>
 #include <set>
+#include <string>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -40,6 +42,65 @@ enum class RaftCallOutcome {
     answered,   ///< The transition was applied once, or the read is served.
     no_effect,  ///< The call has had no effect, and never will. It is safe to repeat it.
     unknown,    ///< The transition may have been applied, or may be applied later.
+};
+
+/// Why a call has no answer.
+enum class RaftCallReason {
+    none,                ///< The call was answered.
+    not_leader,          ///< Only the leader accepts transitions.
+    overloaded,          ///< Too many calls or log entries are waiting.
+    timed_out,           ///< The call's timeout has passed.
+    leader_changed,      ///< Another leader's entry or snapshot replaced the transition.
+    leader_unreachable,  ///< No leader has confirmed that the state is recent enough for a read.
+    stopped,             ///< The replica has stopped.
+    session_expired,     ///< ExactlyOnceMachine: the session is gone, or was never opened.
+    sequence_too_old,    ///< ExactlyOnceMachine: the session has moved past this number.
+    sequence_reused,     ///< ExactlyOnceMachine: the number belongs to a different transition.
+};
+
+/// What a callback learns about its call. A callback may take a RaftCallOutcome instead.
+struct RaftCallStatus {
+    RaftCallOutcome outcome = RaftCallOutcome::answered;  ///< Whether the call took effect.
+    RaftCallReason reason = RaftCallReason::none;         ///< Why there is no answer.
+    std::optional<ReplicaId> leader = {};  ///< The leader, if this replica runs and knows one.
+
+    /// Returns the outcome.
+    operator RaftCallOutcome() const { return outcome; }  // NOLINT(*-explicit-*)
+
+    /// Describes the status for people, as in "no effect: not the leader; ask replica 2".
+    std::string text() const {
+        if (outcome == RaftCallOutcome::answered) return "answered";
+        return (outcome == RaftCallOutcome::unknown ? "outcome unknown: " : "no effect: ") +
+               reason_text();
+    }
+
+ private:
+    std::string reason_text() const {
+        switch (reason) {
+            case RaftCallReason::none:
+                break;
+            case RaftCallReason::not_leader:
+                return leader ? "not the leader; ask replica " + std::to_string(leader->value)
+                              : "not the leader, and no leader is known";
+            case RaftCallReason::overloaded:
+                return "the replica is overloaded";
+            case RaftCallReason::timed_out:
+                return "the call timed out";
+            case RaftCallReason::leader_changed:
+                return "the leader has changed";
+            case RaftCallReason::leader_unreachable:
+                return "no leader is reachable";
+            case RaftCallReason::stopped:
+                return "the replica has stopped";
+            case RaftCallReason::session_expired:
+                return "the session has expired, or open_session did not return this client id";
+            case RaftCallReason::sequence_too_old:
+                return "the session no longer keeps the result for this sequence number";
+            case RaftCallReason::sequence_reused:
+                return "the sequence number was already used for a different transition";
+        }
+        return "no reason was given";
+    }
 };
 
 /// Your transition with its id. Messages and the storage contain this type.
@@ -92,20 +153,35 @@ inline std::uint64_t first_id(std::optional<std::uint64_t> seed) {
     return std::uniform_int_distribution<std::uint64_t>()(device);
 }
 
+inline RaftCallReason reason_for(TransitionState state) {
+    if (state == TransitionState::abandoned_not_leader) return RaftCallReason::not_leader;
+    if (state == TransitionState::abandoned_overloaded) return RaftCallReason::overloaded;
+    return RaftCallReason::leader_changed;
+}
+
+/// Points into the replica's status during a poll, in which the leader may change.
+struct RunningReplica {
+    const std::optional<ReplicaId>* leader = nullptr;
+    const std::optional<std::string_view>* fault = nullptr;
+};
+
 /// The calls that wait for an outcome. Whoever removes a call runs its callback, without the lock.
 /// Any thread may call add(), and only the polling thread calls the other functions.
 template <class Request, class Answer, RaftCallOutcome timeout_after_taking>
 class WaitingCalls {
  public:
-    using Callback = std::function<void(RaftCallOutcome, const Answer*)>;
+    using Callback = std::function<void(RaftCallStatus, const Answer*)>;
 
     explicit WaitingCalls(const RaftCallOptions& options) : options_(options) {}
 
     void add(Request request, Duration timeout, Callback callback) {
         std::unique_lock lock(mutex_);
         if (closed_ || calls_.size() >= options_.calls_max) {
+            const RaftCallStatus refusal{
+                RaftCallOutcome::no_effect,
+                closed_ ? RaftCallReason::stopped : RaftCallReason::overloaded, leader_};
             lock.unlock();
-            if (callback) callback(RaftCallOutcome::no_effect, nullptr);
+            if (callback) callback(refusal, nullptr);
             return;
         }
         // The test kit makes many machines that get no call, so the system is asked only now.
@@ -122,13 +198,13 @@ class WaitingCalls {
     }
 
     /// Ignores the ids of other replicas, of earlier starts, and of calls that have timed out.
-    void end(std::uint64_t id, RaftCallOutcome outcome, const Answer* answer = nullptr) {
+    void end(std::uint64_t id, const RaftCallStatus& status, const Answer* answer = nullptr) {
         std::unique_lock lock(mutex_);
         auto call = calls_.extract(id - first_id_);
         if (!call) return;
         deadlines_.erase({call.mapped().deadline, call.key()});
         lock.unlock();
-        if (call.mapped().callback) call.mapped().callback(outcome, answer);
+        if (call.mapped().callback) call.mapped().callback(status, answer);
     }
 
     /// Starts the timeouts of new calls, and ends the calls that are overdue.
@@ -137,7 +213,8 @@ class WaitingCalls {
         while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
             const std::uint64_t number = deadlines_.begin()->second;
             end(first_id_ + number,
-                number < taken_ ? timeout_after_taking : RaftCallOutcome::no_effect);
+                {number < taken_ ? timeout_after_taking : RaftCallOutcome::no_effect,
+                 closed_ ? RaftCallReason::stopped : RaftCallReason::timed_out, leader_});
         }
     }
 
@@ -147,9 +224,10 @@ class WaitingCalls {
         return deadlines_.empty() ? never : deadlines_.begin()->first;
     }
 
-    void set_closed(bool closed) {
+    void set_replica_state(bool closed, std::optional<ReplicaId> leader) {
         std::lock_guard lock(mutex_);
         closed_ = closed;
+        leader_ = leader;
     }
 
  private:
@@ -177,6 +255,7 @@ class WaitingCalls {
     std::uint64_t first_id_ = 0;
     std::uint64_t added_ = 0, timed_ = 0, taken_ = 0;  // How many calls have reached each stage.
     bool closed_ = false;
+    std::optional<ReplicaId> leader_;  // As of the last poll.
 };
 
 }  // namespace answering_detail
@@ -195,7 +274,7 @@ class WaitingCalls {
 /// throw or call the replica. Its pointer is null unless the outcome is `answered`, and is valid
 /// only during the callback.
 template <class M>
-class AnsweringMachine : public M {
+class AnsweringMachine : public M, detail::PollsItsReplica {
  public:
     /// What the replica replicates.
     using Transition = RaftCall<typename M::Transition>;
@@ -212,24 +291,27 @@ class AnsweringMachine : public M {
                   "little_raft: the state machine inside an AnsweringMachine must not have "
                   "get_pending_transitions or get_pending_reads");
 
+    /// Uses the default options.
+    AnsweringMachine() : AnsweringMachine(RaftCallOptions{}) {}
     /// Passes the arguments after the options to M.
     template <class... Arguments>
-    explicit AnsweringMachine(const RaftCallOptions& options = {}, Arguments&&... arguments)
+    explicit AnsweringMachine(const RaftCallOptions& options, Arguments&&... arguments)
         : M{std::forward<Arguments>(arguments)...}, raft_writes_(options), raft_reads_(options) {}
-    AnsweringMachine(const AnsweringMachine&) = delete;
+    // With `const`, this would compete with the options in `AnsweringMachine<M> machine({})`.
+    AnsweringMachine(AnsweringMachine&) = delete;
     /// Ends all calls.
-    ~AnsweringMachine() { set_raft_stopped(true); }
+    ~AnsweringMachine() { stop_raft_calls(); }
 
     /// Replicates a transition. Any thread may call it. The timeout starts at the next poll.
     void submit(typename M::Transition transition, Duration timeout,
-                std::function<void(RaftCallOutcome, const Answer*)> callback) {
+                std::function<void(RaftCallStatus, const Answer*)> callback) {
         raft_writes_.add(std::move(transition), timeout, std::move(callback));
         notify();
     }
 
     /// Shows the callback a state that has all transitions that were answered before this call, on
     /// any replica. Any thread may call it. The outcome is never `unknown`.
-    void read(Duration timeout, std::function<void(RaftCallOutcome, const M*)> callback) {
+    void read(Duration timeout, std::function<void(RaftCallStatus, const M*)> callback) {
         raft_reads_.add({}, timeout, std::move(callback));
         notify();
     }
@@ -238,21 +320,23 @@ class AnsweringMachine : public M {
     /// the replica ends all calls.
     Time poll(auto& replica, Time now) {
         advance_raft_calls(now);
-        const Time next = stop_raft_calls_on_exception([&] { return replica.poll(now); });
-        set_raft_stopped(replica.status().fault.has_value());
+        const Time next = run_raft_replica(replica, [&](auto& core) { return core.poll(now); });
+        if (replica.status().fault)
+            stop_raft_calls();
+        else
+            accept_raft_calls(replica.status().leader);
         return next_raft_poll(next, now);
     }
 
     /// Replaces Replica::start. It ends all calls before it returns, and later calls have no effect
     /// until the replica runs again.
     void start(auto& replica) {
-        RaftWaiter<AnsweringMachine> waiter{*this};
-        set_raft_stopped(false);
-        stop_raft_calls_on_exception([&] {
-            replica.start(waiter);
+        accept_raft_calls(replica.status().leader);
+        run_raft_replica(replica, [&](auto& core) {
+            core.start([&](Time next) { wait_for_raft_work(raft_alarm_, next); });
             return true;
         });
-        set_raft_stopped(true);
+        stop_raft_calls();
     }
 
     /// Wakes start(). Call it from any thread when a message has arrived, or halt() has changed.
@@ -260,58 +344,80 @@ class AnsweringMachine : public M {
 
     /// The replica calls this function and those below; see StateMachine.
     std::vector<Transition> get_pending_transitions() { return raft_writes_.take_new(); }
-    /// Applies a transition, and answers its client if that client waits here.
-    void apply_transition(const Transition& call) {
+    /// Applies a transition, and answers its client if that client waits here. The test kit
+    /// compares the result between replicas.
+    decltype(auto) apply_transition(const Transition& call) {
         if constexpr (std::is_void_v<Answer>) {
             M::apply_transition(call.transition);
-            raft_writes_.end(call.id, RaftCallOutcome::answered);
+            raft_writes_.end(call.id, raft_status(RaftCallOutcome::answered));
         } else {
-            const Answer& answer = M::apply_transition(call.transition);
-            raft_writes_.end(call.id, RaftCallOutcome::answered, &answer);
+            decltype(auto) answer = M::apply_transition(call.transition);
+            raft_writes_.end(call.id, raft_status(RaftCallOutcome::answered), &answer);
+            return answer;
         }
     }
     /// Ends a call that will get no answer.
     void register_transition_state(std::uint64_t id, TransitionState state) {
         if (state <= TransitionState::applied) return;
         const bool is_unknown = state == TransitionState::outcome_unknown;
-        raft_writes_.end(id, is_unknown ? RaftCallOutcome::unknown : RaftCallOutcome::no_effect);
+        raft_writes_.end(
+            id, raft_status(is_unknown ? RaftCallOutcome::unknown : RaftCallOutcome::no_effect,
+                            answering_detail::reason_for(state)));
     }
     /// Returns the new reads; see LinearizableReads.
     std::vector<Read> get_pending_reads() { return raft_reads_.take_new(); }
     /// Serves a read.
-    void apply_read(const Read& call) { raft_reads_.end(call.id, RaftCallOutcome::answered, this); }
+    void apply_read(const Read& call) {
+        raft_reads_.end(call.id, raft_status(RaftCallOutcome::answered), this);
+    }
     /// Ends a read that cannot be served.
-    void abandon_read(const Read& call) { raft_reads_.end(call.id, RaftCallOutcome::no_effect); }
+    void abandon_read(const Read& call) {
+        raft_reads_.end(
+            call.id, raft_status(RaftCallOutcome::no_effect, RaftCallReason::leader_unreachable));
+    }
 
  private:
     // The private names have a prefix, so that they hide no member of M.
-    // This is a template because, without threads, the alarm cannot wait.
-    template <class Answering>
-    struct RaftWaiter {
-        Answering& machine;
-        void wait_until(Time next) {
-            machine.raft_alarm_.wait_until(machine.next_raft_poll(next, Clock::now()));
-            machine.advance_raft_calls(Clock::now());
-        }
-    };
 
-    /// An exception stops the replica, so no call may wait for it any longer.
-    auto stop_raft_calls_on_exception(auto work) {
-#ifdef __cpp_exceptions
-        try {
-            return work();
-        } catch (...) {
-            set_raft_stopped(true);
-            throw;
-        }
-#else
-        return work();
-#endif
+    /// Calls `work` with the replica's core, which Replica::poll does not run for this machine. An
+    /// exception stops the replica, so no call may wait for it any longer.
+    auto run_raft_replica(auto& replica, auto work) {
+        struct Running {
+            AnsweringMachine& machine;
+            bool has_returned = false;
+            ~Running() {
+                machine.raft_replica_ = {};
+                if (!has_returned) machine.stop_raft_calls();
+            }
+        } running{*this};
+        raft_replica_ = {&replica.status().leader, &replica.status().fault};
+        const auto result = work(raft_core_for_machine(replica));
+        running.has_returned = true;
+        return result;
     }
-    void set_raft_stopped(bool stopped) {
-        raft_writes_.set_closed(stopped);
-        raft_reads_.set_closed(stopped);
-        if (stopped) advance_raft_calls(never);
+
+    /// This is a template because, without threads, the alarm cannot wait.
+    void wait_for_raft_work(auto& alarm, Time next) {
+        accept_raft_calls(*raft_replica_.leader);
+        alarm.wait_until(next_raft_poll(next, Clock::now()));
+        advance_raft_calls(Clock::now());
+    }
+
+    RaftCallStatus raft_status(RaftCallOutcome outcome,
+                               RaftCallReason reason = RaftCallReason::none) const {
+        if (!raft_replica_.leader) return {outcome, reason};
+        if (*raft_replica_.fault && reason != RaftCallReason::none)
+            return {outcome, RaftCallReason::stopped};
+        return {outcome, reason, *raft_replica_.leader};
+    }
+    void accept_raft_calls(std::optional<ReplicaId> leader) {
+        raft_writes_.set_replica_state(false, leader);
+        raft_reads_.set_replica_state(false, leader);
+    }
+    void stop_raft_calls() {
+        raft_writes_.set_replica_state(true, std::nullopt);
+        raft_reads_.set_replica_state(true, std::nullopt);
+        advance_raft_calls(never);
     }
     void advance_raft_calls(Time now) {
         raft_writes_.advance(now);
@@ -325,6 +431,7 @@ class AnsweringMachine : public M {
         raft_writes_;
     answering_detail::WaitingCalls<Noop, M, RaftCallOutcome::no_effect> raft_reads_;
     answering_detail::Alarm raft_alarm_;
+    answering_detail::RunningReplica raft_replica_;
 };
 
 #ifdef __GNUC__

@@ -77,30 +77,39 @@ struct Host {
     std::optional<Replica<Link, Machine, Journal>> replica;
 };
 
-/// Stands for a replica that takes no calls by itself.
-struct IdleReplica {
-    Time poll(Time) { return never; }
+/// The machine runs a replica's core, so each stand-in for a replica is its own core.
+struct StandIn {
     const Status& status() const { return shown; }
-    Status shown;
+    Status shown = {};
+};
+auto& raft_core_for_machine(std::derived_from<StandIn> auto& replica) { return replica; }
+
+/// Stands for a replica that takes no calls by itself.
+struct IdleReplica : StandIn {
+    Time poll(Time) const {
+        if (in_poll) in_poll();
+        return never;
+    }
+    std::function<void()> in_poll;
 };
 
 /// Stands for a replica whose halt() becomes true with the first outcome.
-struct SleepingReplica {
-    void start(auto& notifier) {
-        while (outcomes.empty()) notifier.wait_until(never);
+struct SleepingReplica : StandIn {
+    void start(auto wait_until) {
+        while (outcomes.empty()) wait_until(never);
     }
     const Outcomes& outcomes;
 };
 
 /// Stands for a replica that sleeps while another thread makes a call.
-struct CallingReplica {
-    void start(auto& notifier) {
+struct CallingReplica : StandIn {
+    void start(auto wait_until) {
         std::thread client([&] {
             std::this_thread::sleep_for(20ms);
             call();
         });
         const Time deadline = Clock::now() + 10s;
-        notifier.wait_until(deadline);
+        wait_until(deadline);
         was_woken = Clock::now() < deadline;
         client.join();
     }
@@ -110,6 +119,16 @@ struct CallingReplica {
 
 auto note_in(Outcomes& outcomes) {
     return [&outcomes](Outcome outcome, const void*) { outcomes.push_back(outcome); };
+}
+
+using Texts = std::vector<std::string>;
+
+/// Notes each status as its text, followed by its leader or 0.
+auto describe_in(Texts& texts) {
+    return [&texts](RaftCallStatus status, const void*) {
+        texts.push_back(status.text() + " @" +
+                        std::to_string(status.leader.value_or(ReplicaId{}).value));
+    };
 }
 
 enum class Action { write, read, wait, restart, isolate, heal };
@@ -316,17 +335,16 @@ TEST_CASE("start ends a call at its timeout although the replica wants no poll")
     Outcomes outcomes;
     Machine machine;
     machine.submit(1, 1ms, note_in(outcomes));
-    SleepingReplica replica{outcomes};
+    SleepingReplica replica{{}, outcomes};
     machine.start(replica);
     CHECK(outcomes == Outcomes{Outcome::no_effect});
 }
 
 TEST_CASE("an exception from the replica ends all calls") {
-    struct Throwing {
+    struct Throwing : StandIn {
         [[noreturn]] static void fail() { throw std::runtime_error("it threw"); }
         Time poll(Time) { fail(); }
         void start(const std::any&) { fail(); }
-        Status status() const { return {}; }
     } replica;
     Outcomes outcomes;
     Machine machine;
@@ -391,7 +409,7 @@ TEST_CASE("each kind of call is refused after a stop, until the replica runs aga
         return outcomes.size();
     };
     for (int run = 0; run < 2; ++run) {
-        CallingReplica replica{[&] { CHECK(count_refusals() == 0); }};
+        CallingReplica replica{{}, [&] { CHECK(count_refusals() == 0); }};
         machine.start(replica);
         CHECK(count_refusals() == 2);
     }
@@ -428,4 +446,96 @@ TEST_CASE("each state of a transition gives its outcome at once") {
         machine.register_transition_state(machine.get_pending_transitions().at(0).id, row.first);
         CHECK(outcomes == row.second);
     }
+}
+
+TEST_CASE("a call that the replica ends learns the reason, and the leader of that moment") {
+    const std::map<TransitionState, std::string> expected{
+        {TransitionState::abandoned_not_leader, "no effect: not the leader; ask replica 3 @3"},
+        {TransitionState::abandoned_overloaded, "no effect: the replica is overloaded @3"},
+        {TransitionState::abandoned_conflict_with_leader, "no effect: the leader has changed @3"},
+        {TransitionState::outcome_unknown, "outcome unknown: the leader has changed @3"}};
+    for (const auto& row : expected) {
+        Texts texts;
+        Machine machine;
+        IdleReplica replica;
+        replica.shown.leader = ReplicaId{2};
+        machine.poll(replica, Time{});
+        machine.submit(1, 1h, describe_in(texts));
+        machine.read(1h, describe_in(texts));
+        replica.in_poll = [&] {
+            replica.shown.leader = ReplicaId{3};
+            machine.register_transition_state(machine.get_pending_transitions().at(0).id,
+                                              row.first);
+            machine.abandon_read(machine.get_pending_reads().at(0));
+        };
+        machine.poll(replica, Time{});
+        CHECK(texts == Texts{row.second, "no effect: no leader is reachable @3"});
+    }
+}
+
+TEST_CASE("a call that the machine ends learns the reason, and the leader of the last poll") {
+    Texts texts;
+    Machine machine({.calls_max = 1});
+    IdleReplica replica;
+    replica.shown.leader = ReplicaId{2};
+    machine.submit(1, 1s, describe_in(texts));
+    machine.poll(replica, Time{});
+    machine.submit(2, 1s, describe_in(texts));
+    machine.poll(replica, Time(1s));
+    CHECK(std::exchange(texts, {}) ==
+          Texts{"no effect: the replica is overloaded @2", "no effect: the call timed out @2"});
+
+    machine.submit(3, 1h, describe_in(texts));
+    machine.read(1h, describe_in(texts));
+    replica.in_poll = [&] {
+        replica.shown.fault = "a sync has failed";
+        machine.register_transition_state(machine.get_pending_transitions().at(0).id,
+                                          TransitionState::outcome_unknown);
+    };
+    machine.poll(replica, Time(2s));
+    machine.submit(4, 1h, describe_in(texts));
+    CHECK(texts == Texts{"outcome unknown: the replica has stopped @0",
+                         "no effect: the replica has stopped @0",
+                         "no effect: the replica has stopped @0"});
+}
+
+TEST_CASE("under start, a call that times out learns of a leader that was elected meanwhile") {
+    Texts texts;
+    struct Electing : StandIn {
+        void start(const std::function<void(Time)>& wait_until) {
+            shown.leader = ReplicaId{2};
+            wait_until(never);
+        }
+    } replica;
+    Machine machine;
+    machine.submit(1, 0s, describe_in(texts));
+    machine.start(replica);
+    CHECK(texts == Texts{"no effect: the call timed out @2"});
+}
+
+TEST_CASE("a real replica that knows no leader says so") {
+    Texts texts;
+    Host host;
+    host.restart(1, {{1}, {2}, {3}}, 1);
+    host.machine->submit(1, 1h, describe_in(texts));
+    host.machine->poll(*host.replica, Time{});
+    CHECK(texts == Texts{"no effect: not the leader, and no leader is known @0"});
+}
+
+TEST_CASE("the options may be empty braces, and an answer need not be copyable") {
+    struct [[nodiscard]] Ticket {
+        std::unique_ptr<int> number;
+    };
+    struct Counter {
+        using Transition = int;
+        Ticket apply_transition(int number) { return {std::make_unique<int>(number)}; }
+    };
+    AnsweringMachine<Counter> machine({});
+    static_assert(!std::is_move_constructible_v<decltype(machine)>);
+    int answered = 0;
+    machine.submit(7, 1h, [&](auto outcome, const Ticket* ticket) {
+        if (outcome == Outcome::answered) answered = *ticket->number;
+    });
+    CHECK(*machine.apply_transition(machine.get_pending_transitions().at(0)).number == 7);
+    CHECK(answered == 7);
 }

@@ -1,13 +1,15 @@
-// Sessions and AnsweringMachine, each combined with snapshots, membership changes, encoding.hpp and
-// FileStorage, in clusters that lose power and replace a member.
+// Sessions, AnsweringMachine and ExactlyOnceMachine, each combined with snapshots, membership
+// changes, encoding.hpp and FileStorage, in clusters that lose power and replace a member.
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <map>
 
 #include "../../examples/answering.hpp"
+#include "../../examples/exactly_once.hpp"
 #include "../../examples/sessions.hpp"
 #include "durable_cluster.hpp"
 
@@ -191,6 +193,65 @@ class AnsweredClients {
     std::size_t length_seen_ = 0;
 };
 
+/// Three clients that each repeat their current request, to every replica, until an answer reaches
+/// them. Most answers are lost on the way.
+template <class Data>
+class RetryingClients {
+ public:
+    using Machine = ExactlyOnceMachine<List<Data>>;
+    using Cluster = durable_cluster::Cluster<RetryingClients>;
+
+    static void make(std::optional<Machine>& machine, std::uint64_t seed) {
+        machine.emplace(RaftCallOptions{.id_seed = seed});
+    }
+    static void poll(Machine& machine, auto& replica, Time now) { machine.poll(replica, now); }
+    static const Numbers& numbers_of(const Machine& machine) { return machine.machine().numbers; }
+
+    void call(Cluster& cluster) {
+        for (auto& host : cluster.hosts) {
+            for (RaftRequestId& next : clients_) {
+                if (next.client == ClientId{})
+                    open(*host.machine, next);
+                else
+                    send(*host.machine, next, cluster.random.one_in(4));
+            }
+        }
+    }
+
+    void check(Cluster& cluster, const Numbers& list) const {
+        RC_ASSERT(refusals_ == 0);
+        for (const auto& [number, length] : answers_) RC_ASSERT(list.at(length - 1) == number);
+        for (std::uint64_t number : list)
+            RC_ASSERT(std::count(list.begin(), list.end(), number) == 1);
+        for (std::size_t i = 2; i < cluster.hosts.size(); ++i)
+            RC_ASSERT(
+                (cluster.hosts[i].machine->sessions() == cluster.hosts[1].machine->sessions()));
+        RC_ASSERT(answers_.size() > list.size());
+    }
+
+ private:
+    static void open(Machine& machine, RaftRequestId& next) {
+        machine.open_session(2s, [&next](RaftCallStatus, const ClientId* client) {
+            if (client && next.client == ClientId{}) next = {*client, 1};
+        });
+    }
+
+    void send(Machine& machine, RaftRequestId& next, bool answer_arrives) {
+        const Item item{next.client.value * 10'000 + next.sequence};
+        machine.submit(next, item, 2s,
+                       [this, &next, item, answer_arrives, sent = next.sequence](
+                           RaftCallStatus status, const std::size_t* length) {
+                           refusals_ += status.reason >= RaftCallReason::session_expired ? 1 : 0;
+                           if (length) answers_.emplace_back(item.number, *length);
+                           if (length && answer_arrives && next.sequence == sent) ++next.sequence;
+                       });
+    }
+
+    std::array<RaftRequestId, 3> clients_ = {};
+    std::vector<std::pair<std::uint64_t, std::size_t>> answers_;
+    int refusals_ = 0;
+};
+
 enum class Action { call, wait, restart, isolate, heal, replace_member };
 
 void act(Action action, auto& cluster, auto& clients) {
@@ -230,7 +291,8 @@ void finish(auto& cluster, auto& clients) {
 }  // namespace
 
 TEST_CASE_TEMPLATE("clients get correct answers through power losses and a change of members",
-                   Clients, SessionClients<std::string>, SessionClients<Numbers>, AnsweredClients) {
+                   Clients, SessionClients<std::string>, SessionClients<Numbers>, AnsweredClients,
+                   RetryingClients<std::string>, RetryingClients<Numbers>) {
     const auto actions = rc::gen::weightedElement<Action>({{20, Action::call},
                                                            {6, Action::wait},
                                                            {3, Action::restart},

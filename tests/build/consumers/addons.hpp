@@ -1,7 +1,8 @@
 // Every add-on under its installed name.
 #pragma once
 
-// This one comes first, because it must find the encoding by itself.
+// These come first, because they must find other add-ons by themselves.
+#include <little_raft_exactly_once.hpp>
 #include <little_raft_file_storage.hpp>
 // The others.
 #include <little_raft_answering.hpp>

@@ -8,6 +8,7 @@
 #define F_FULLFSYNC 51
 
 #include "examples/answering.hpp"
+#include "examples/exactly_once.hpp"
 #include "examples/file_storage.hpp"
 #include "examples/sessions.hpp"
 #include "tests/testing/contracts.hpp"

@@ -1,0 +1,355 @@
+// An AnsweringMachine whose clients may retry: a request is applied once, and each retry on any
+// leader gets the first answer.
+//
+//     little_raft::ExactlyOnceMachine<Bank> bank;
+//     little_raft::Replica replica{id, peers, network, bank, storage};
+//
+//     bank.open_session(1s, [](little_raft::RaftCallStatus, const little_raft::ClientId*) { ... });
+//     bank.submit({client, sequence}, payment, 1s,
+//                 [](little_raft::RaftCallStatus status, const Receipt* receipt) { ... });
+//
+// See guide/clients.md. Copy this file, answering.hpp, encoding.hpp and sessions.hpp next to
+// little_raft.hpp.
+//
+// SPDX-License-Identifier: MIT
+#ifndef LITTLE_RAFT_EXACTLY_ONCE_HPP
+#define LITTLE_RAFT_EXACTLY_ONCE_HPP
+
+#include <bit>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "answering.hpp"
+#include "encoding.hpp"
+#include "sessions.hpp"
+
+namespace little_raft {
+
+/// Identifies a client's request. A retry has the same id, and each new request has a higher
+/// sequence number.
+struct RaftRequestId {
+    ClientId client = {};        ///< The id that open_session returned.
+    std::uint64_t sequence = 0;  ///< The client's own number for the request.
+};
+
+/// What an ExactlyOnceMachine replicates. Messages and the storage contain it in a RaftCall.
+template <class T>
+struct RaftRequest {
+    T transition = {};                      ///< What your machine applies.
+    std::optional<RaftRequestId> id = {};   ///< Empty for a transition outside of all sessions.
+    std::optional<OpenSession> opens = {};  ///< If set, the request only opens a session.
+
+    /// Returns the size of your transition, if it tells its size.
+    auto get_size() const requires requires(T& own) { own.get_size(); }
+    { return transition.get_size(); }
+};
+
+namespace exactly_once_detail {
+
+// ===== The encoding of a call ====================================================================
+
+/// The part of a call that precedes the transition. Outside of all sessions, that is the call's id
+/// alone, as for an AnsweringMachine, so that the two can share their files and their messages.
+/// Otherwise it is `escape`, followed by the id and the other fields.
+template <class T>
+class CallHead {
+ public:
+    explicit CallHead(RaftCall<RaftRequest<T>>& call) : call_(&call) {}
+
+    friend void fields(auto& bytes, CallHead& head) {
+        RaftCall<RaftRequest<T>>& call = *head.call_;
+        RaftRequest<T>& request = call.transition;
+        std::uint64_t first = request.id || request.opens ? escape : call.id;
+        bytes(first);
+        if (first == escape)
+            bytes(call.id, request.id, request.opens);
+        else if (call.id != first)  // A call that is being encoded may be const.
+            call.id = first;
+    }
+
+ private:
+    static constexpr std::uint64_t escape = 0x9d3c5e71a6f0b248;  // Arbitrary: ids are random.
+    RaftCall<RaftRequest<T>>* call_;
+};
+
+// ===== Recognizing a retry =======================================================================
+
+/// Hashes a transition through its fields(), with FNV-1a. Snapshots store the result. It skips
+/// values with a custom encoding, since those may give different bytes for equal values.
+class Digest : public encoding_detail::Inspector {
+ public:
+    static std::uint64_t of(const auto& value) {
+        Digest digest;
+        digest(value);
+        return digest.sum_;
+    }
+
+    void operator()(const auto&... values) { (add(values), ...); }
+
+ private:
+    template <class X>
+    void add(const X& value) {
+        if constexpr (requires { value.get_raft_identity(); })
+            add(value.get_raft_identity());
+        else if constexpr (encoding_detail::ListsFields<X>)
+            fields(*this, const_cast<X&>(value));
+    }
+    template <Number N>
+    void add(const N& number) {
+        if constexpr (std::is_floating_point_v<N>)
+            add_word(std::bit_cast<std::uint64_t>(static_cast<double>(number)));
+        else if constexpr (sizeof(N) == 1)  // The sign of a char depends on the platform.
+            add_word(static_cast<unsigned char>(number));
+        else
+            add_word(static_cast<std::uint64_t>(number));
+    }
+    void add(const Time& time) { add(time.time_since_epoch().count()); }
+    void add(const std::string& text) {
+        add_word(text.size());
+        for (const char letter : text) add_byte(static_cast<unsigned char>(letter));
+    }
+    template <class X>
+    void add(const std::vector<X>& items) {
+        add_word(items.size());
+        for (const X& item : items) add(item);
+    }
+    template <class K, class V>
+    void add(const std::map<K, V>& items) {
+        add_word(items.size());
+        for (const auto& item : items) (*this)(item.first, item.second);
+    }
+    template <class X>
+    void add(const std::optional<X>& item) {
+        add(item.has_value());
+        if (item) add(*item);
+    }
+    template <class... Xs>
+    void add(const std::variant<Xs...>& item) {
+        add_word(item.index());
+        std::visit(std::ref(*this), item);
+    }
+    template <class... Xs>
+    void add(const std::tuple<Xs...>& items) {
+        std::apply(std::ref(*this), items);
+    }
+
+    void add_word(std::uint64_t word) {
+        for (unsigned i = 0; i < 8; ++i) add_byte(static_cast<unsigned char>(word >> (8 * i)));
+    }
+    void add_byte(unsigned char byte) { sum_ = (sum_ ^ byte) * 0x100000001b3; }
+
+    std::uint64_t sum_ = 0xcbf29ce484222325;
+};
+
+/// What a session keeps of a request.
+template <class A>
+struct KeptAnswer {
+    std::uint64_t digest = 0;
+    A answer = {};
+
+    bool operator==(const KeptAnswer& other) const requires std::equality_comparable<A> {
+        return digest == other.digest && answer == other.answer;
+    }
+    friend void fields(auto& bytes, KeptAnswer& kept) { bytes(kept.digest, kept.answer); }
+};
+
+// ===== The layers between AnsweringMachine and M =================================================
+
+/// Lets Sessions pass a transition on without copying it.
+template <class T>
+struct Borrowed {
+    const T* transition = nullptr;
+    std::uint64_t digest = 0;
+    int get_id() const { return 0; }
+};
+
+// g++ would warn of each parameter below that has the name of a member of M.
+#ifdef __GNUC__
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wshadow"
+#endif
+
+/// Makes M Sessionable. The AnsweringMachine above it has the pending calls.
+template <class M>
+struct InSession : M, session_detail::AddsSessionsLater {
+    using Transition = Borrowed<typename M::Transition>;
+    using RaftKept = KeptAnswer<session_detail::AnswerOf<M>>;
+
+    static_assert(!AppliesInSteps<M>,
+                  "little_raft: an ExactlyOnceMachine cannot apply a transition in steps");
+    static_assert(!(requires { &M::get_pending_transitions; }) &&
+                      !(requires { &M::get_pending_reads; }),
+                  "little_raft: the state machine inside an ExactlyOnceMachine must not have "
+                  "get_pending_transitions or get_pending_reads");
+
+    template <class... Arguments>
+    explicit InSession(std::in_place_t, Arguments&&... arguments)
+        : M{std::forward<Arguments>(arguments)...} {}
+
+    RaftKept apply_transition(const Transition& borrowed) {
+        if constexpr (std::is_void_v<decltype(M::apply_transition(*borrowed.transition))>) {
+            M::apply_transition(*borrowed.transition);
+            return {borrowed.digest};
+        } else {
+            return {borrowed.digest, M::apply_transition(*borrowed.transition)};
+        }
+    }
+    std::vector<Transition> get_pending_transitions() { return {}; }
+    void register_transition_state(int, TransitionState) {}
+    void register_answer(const SessionAnswer<RaftKept>& answer) { raft_last_answer = answer; }
+
+    std::string encode_answer(const RaftKept& kept) const { return little_raft::encode(kept); }
+    std::optional<RaftKept> decode_answer(std::string_view bytes) const {
+        return little_raft::decode<RaftKept>(bytes);
+    }
+
+    SessionAnswer<RaftKept> raft_last_answer;  // It points into the session table.
+};
+
+#ifdef __GNUC__
+#pragma GCC diagnostic pop
+#endif
+
+/// A machine for an AnsweringMachine, with the session table and the snapshots of Sessions.
+template <class M>
+class WithSessions : public Sessions<InSession<M>> {
+    using Base = Sessions<InSession<M>>;
+    using Base::get_pending_reads;
+    using Base::get_pending_transitions;
+
+ public:
+    using Transition = RaftRequest<typename M::Transition>;
+    /// Why the request was not applied, or the new session, or M's answer.
+    using Reply = std::variant<RaftCallReason, ClientId, session_detail::AnswerOf<M>>;
+
+    template <class... Arguments>
+    explicit WithSessions(Arguments&&... arguments)
+        : Base(std::in_place, std::in_place, std::forward<Arguments>(arguments)...) {}
+
+    Reply apply_transition(const Transition& request) {
+        if (Base::fault()) return Reply(std::in_place_index<0>, RaftCallReason::stopped);
+        if (request.opens) {
+            Base::apply_transition({.command = *request.opens});
+            return Reply(std::in_place_index<1>, Base::machine().raft_last_answer.client);
+        }
+        if (request.id) return apply_once(*request.id, request.transition);
+        return Reply(std::in_place_index<2>,
+                     Base::machine().apply_transition({&request.transition}).answer);
+    }
+
+ private:
+    Reply apply_once(RaftRequestId id, const typename M::Transition& transition) {
+        const auto* session = Base::find_raft_session(id.client);
+        if (!session) return Reply(std::in_place_index<0>, RaftCallReason::session_expired);
+        // The session keeps the answers to its latest sequence numbers, so no request is ever too
+        // far ahead, and clients need not say which answers they have received.
+        const std::uint64_t first_kept =
+            id.sequence - (std::min)(id.sequence, session->answers_max - 1);
+        const std::uint64_t digest = Digest::of(transition);
+        Base::apply_transition({id.client, id.sequence, first_kept,
+                                Borrowed<typename M::Transition>{&transition, digest}});
+        const auto* kept = Base::machine().raft_last_answer.answer;
+        if (!kept) return Reply(std::in_place_index<0>, RaftCallReason::sequence_too_old);
+        if (kept->digest != digest)
+            return Reply(std::in_place_index<0>, RaftCallReason::sequence_reused);
+        return Reply(std::in_place_index<2>, kept->answer);
+    }
+};
+
+}  // namespace exactly_once_detail
+
+/// Lists the fields of a request's id for encoding.hpp.
+void fields(auto& bytes, RaftRequestId& id) { bytes(id.client, id.sequence); }
+
+/// Lists the fields of a call for encoding.hpp. The head encodes those that are omitted here.
+template <class T>
+void fields(auto& bytes, RaftCall<RaftRequest<T>>& call) {
+    exactly_once_detail::CallHead<T> head(call);
+    RaftRequest<T>& request = call.transition;
+    bytes(head, request.transition, bytes.omit(request.id), bytes.omit(request.opens));
+}
+
+/// An AnsweringMachine with client sessions [PhD 6.3], which are a part of the replicated state
+/// and of its snapshots. It has the same `poll`, `start` and `notify`, and the same rules for
+/// callbacks. M needs only `using Transition` and `apply_transition`, and may have snapshots that
+/// are in memory.
+template <class M>
+class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSessions<M>> {
+    using Inner = exactly_once_detail::WithSessions<M>;
+    using Base = AnsweringMachine<Inner>;
+
+ public:
+    /// What M's apply_transition returns. If that is void, the callback's pointer is always null.
+    using Answer = std::decay_t<decltype(std::declval<M&>().apply_transition(
+        std::declval<const typename M::Transition&>()))>;
+
+    /// Uses the default options.
+    ExactlyOnceMachine() = default;
+    /// Passes the arguments after the options to M.
+    template <class... Arguments>
+    explicit ExactlyOnceMachine(const RaftCallOptions& options, Arguments&&... arguments)
+        : Base(options, std::forward<Arguments>(arguments)...) {}
+
+    /// Opens a session on the leader, and gives the callback the new client's id. It is safe to
+    /// repeat after any outcome, because a session that nobody uses expires.
+    void open_session(Duration timeout,
+                      std::function<void(RaftCallStatus, const ClientId*)> callback,
+                      OpenSession limits = {}) {
+        submit_request<1>({.opens = limits}, timeout, std::move(callback));
+    }
+
+    /// Replicates a transition, and applies it unless the request was applied before. Either way,
+    /// the callback gets the first answer. Any thread may call it.
+    void submit(RaftRequestId id, typename M::Transition transition, Duration timeout,
+                std::function<void(RaftCallStatus, const Answer*)> callback) {
+        submit_request<2>({std::move(transition), id}, timeout, std::move(callback));
+    }
+
+    /// Replicates a transition outside of all sessions, so a retry would be applied again.
+    void submit(typename M::Transition transition, Duration timeout,
+                std::function<void(RaftCallStatus, const Answer*)> callback) {
+        submit_request<2>({std::move(transition)}, timeout, std::move(callback));
+    }
+
+    /// Performs a linearizable read; see AnsweringMachine::read.
+    void read(Duration timeout, std::function<void(RaftCallStatus, const M*)> callback) {
+        Base::read(timeout, [tell = std::move(callback)](RaftCallStatus status, const Inner* all) {
+            if (tell) tell(status, all ? &all->machine() : nullptr);
+        });
+    }
+
+    /// Returns your state machine. Only the polling thread may use it.
+    M& machine() { return Base::machine(); }
+    /// Returns your state machine. Only the polling thread may use it.
+    const M& machine() const { return Base::machine(); }
+    /// Lets a function that takes your state machine, such as a subject's `state`, take this one.
+    operator const M&() const { return machine(); }  // NOLINT(*-explicit-*)
+
+ private:
+    /// `wanted` is the alternative of the reply that the callback takes.
+    template <std::size_t wanted, class Result>
+    void submit_request(typename Inner::Transition request, Duration timeout,
+                        std::function<void(RaftCallStatus, const Result*)> callback) {
+        auto on_reply = [tell = std::move(callback)](RaftCallStatus status,
+                                                     const typename Inner::Reply* reply) {
+            // This attempt was not applied, but an earlier one may have been.
+            if (const RaftCallReason* reason = std::get_if<0>(reply))
+                status = {RaftCallOutcome::unknown, *reason, status.leader};
+            if (tell) tell(status, std::is_void_v<Result> ? nullptr : std::get_if<wanted>(reply));
+        };
+        Base::submit(std::move(request), timeout, std::move(on_reply));
+    }
+};
+
+}  // namespace little_raft
+
+#endif  // LITTLE_RAFT_EXACTLY_ONCE_HPP

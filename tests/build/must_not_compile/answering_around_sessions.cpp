@@ -1,0 +1,17 @@
+// expect: use ExactlyOnceMachine<M> from <little_raft_exactly_once.hpp>
+// The two wrappers do not nest, and a third one does the work of both.
+#include "examples/exactly_once.hpp"
+
+struct Counter {
+    using Transition = int;
+    int apply_transition(int amount);
+};
+
+void use() {
+#ifdef FIXED
+    little_raft::ExactlyOnceMachine<Counter> machine;
+#else
+    little_raft::AnsweringMachine<little_raft::Sessions<Counter>> machine;
+#endif
+    static_cast<void>(machine);
+}

@@ -1,0 +1,19 @@
+// expect: call machine.poll\(replica, now\) or machine.start\(replica\)
+// The replica's own poll would never end a call that is overdue.
+#include "examples/answering.hpp"
+#include "minimal.hpp"
+
+struct Counter {
+    using Transition = int;
+    int apply_transition(int amount);
+};
+using Machine = little_raft::AnsweringMachine<Counter>;
+
+void use(Machine& machine, minimal::Network<Machine>& network) {
+    little_raft::Replica replica{{1}, {}, network, machine};
+#ifdef FIXED
+    machine.poll(replica, {});
+#else
+    replica.poll({});
+#endif
+}
