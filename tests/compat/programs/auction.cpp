@@ -5,8 +5,10 @@
 //
 //     auction fixed ITEM...      the directories replica1 and replica3, of the members 1, 2 and 3
 //     auction changing ITEM...   the directories host2 and host4, which say who the members are
+//     auction sessions ITEM...   like `fixed`, after a switch to an ExactlyOnceMachine
 #include <iostream>
 #include <little_raft_answering.hpp>
+#include <little_raft_exactly_once.hpp>
 #include <little_raft_file_storage.hpp>
 
 #include "holds.hpp"
@@ -59,9 +61,9 @@ class Auction {
     lr::Directory files_;
 };
 
-template <class... Members>
+template <class Machine, class... Members>
 struct Network {
-    using Message = lr::Message<lr::RaftCall<Bid>, std::string, Members...>;
+    using Message = lr::Message<typename Machine::Transition, std::string, Members...>;
 
     void send_message(lr::ReplicaId to, const Message& message) { inboxes[to].push_back(message); }
     std::vector<Message> receive_messages() { return std::exchange(inboxes[id], {}); }
@@ -72,15 +74,18 @@ struct Network {
     lr::ReplicaId id;
 };
 
-struct ChangingNetwork : Network<lr::Membership> {
+using FixedMachine = lr::AnsweringMachine<Auction<>>;
+using ChangingMachine = lr::AnsweringMachine<Auction<lr::Membership>>;
+using SessionsMachine = lr::ExactlyOnceMachine<Auction<>>;
+
+struct ChangingNetwork : Network<ChangingMachine, lr::Membership> {
     std::optional<lr::Membership> get_pending_membership() { return std::nullopt; }
     void register_membership(const lr::Membership&, lr::MembershipState) {}
 };
 
-template <class Cluster, class... Members>
+template <class Machine, class Cluster, class... Members>
 struct Host {
     using State = Auction<Members...>;
-    using Machine = lr::AnsweringMachine<State>;
     using Storage = lr::FileStorage<typename Machine::Transition, Members...>;
 
     /// One replica of the archives has never run.
@@ -95,6 +100,8 @@ struct Host {
           auction({}, path + "/state"),
           network{id},
           replica(id, founders, network, auction, storage) {}
+
+    const auto& highest() const { return static_cast<const State&>(auction).highest; }
 
     lr::Directory directory;
     Storage storage;
@@ -117,24 +124,28 @@ void check(H first, H second, const std::vector<std::string>& items) {
     run(10s);
     for (H* host : {&first, &second}) {
         for (const std::string& item : items) {
-            const auto& highest = host->auction.highest;
+            const auto& highest = host->highest();
             std::cout << item << ' ' << (highest.contains(item) ? highest.at(item) : 0) << '\n';
         }
         host->auction.submit({"new", 7}, 5s, [](lr::RaftCallOutcome, const int*) {});
     }
     run(5s);
-    HOLDS(first.auction.highest["new"] == 7 && second.auction.highest["new"] == 7);
+    HOLDS(first.highest().at("new") == 7 && second.highest().at("new") == 7);
 }
 
 int main(int argc, char** argv) {
     HOLDS(argc > 2);
     const std::vector<std::string> items(argv + 2, argv + argc);
+    const std::vector<lr::ReplicaId> members{{1}, {2}, {3}};
     if (argv[1] == "fixed"sv) {
-        const std::vector<lr::ReplicaId> members{{1}, {2}, {3}};
-        check<Host<Network<>>>({{1}, "replica1", members}, {{3}, "replica3", members}, items);
+        check<Host<FixedMachine, Network<FixedMachine>>>({{1}, "replica1", members},
+                                                         {{3}, "replica3", members}, items);
+    } else if (argv[1] == "sessions"sv) {
+        check<Host<SessionsMachine, Network<SessionsMachine>>>({{1}, "replica1", members},
+                                                               {{3}, "replica3", members}, items);
     } else {
         const std::vector<lr::Member> none;
-        check<Host<ChangingNetwork, lr::Membership>>({{2}, "host2", none}, {{4}, "host4", none},
-                                                     items);
+        check<Host<ChangingMachine, ChangingNetwork, lr::Membership>>({{2}, "host2", none},
+                                                                      {{4}, "host4", none}, items);
     }
 }

@@ -7,8 +7,9 @@ from stored.directories import copy_of, expected, restored
 
 def auction(program, members):
     bids = expected()
-    for _ in range(2):  # The second start has the bid that the first has added.
-        said = finish(*program, members, *bids)
+    starts = [members, members, "sessions"] if members == "fixed" else [members, members]
+    for mode in starts:  # The later starts have the bid that the first has added.
+        said = finish(*program, mode, *bids)
         expect("the bids on both replicas", said.splitlines(), [f"{item} {amount}" for item, amount in bids.items()] * 2)
         bids["new"] = 7
 
