@@ -31,6 +31,7 @@
 #include <string>
 #include <type_traits>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "little_raft.hpp"
@@ -103,6 +104,31 @@ struct RaftCallStatus {
     }
 };
 
+namespace answering_detail {
+
+template <class T>
+concept TellsSize = requires(T& transition) {
+    transition.get_size();
+};
+template <class T>
+inline constexpr bool has_size = TellsSize<T>;
+/// A variant cannot have a get_size of its own, so it has the size of its alternative.
+template <class... Ts>
+inline constexpr bool has_size<std::variant<Ts...>> = (has_size<Ts> || ...);
+
+template <class T>
+std::uint64_t size_of([[maybe_unused]] const T& transition) {
+    if constexpr (TellsSize<T>)
+        return static_cast<std::uint64_t>(transition.get_size());
+    else if constexpr (has_size<T>)
+        return std::visit([](const auto& chosen) { return answering_detail::size_of(chosen); },
+                          transition);
+    else
+        return 0;
+}
+
+}  // namespace answering_detail
+
 /// Your transition with its id. Messages and the storage contain this type.
 template <class T>
 struct RaftCall {
@@ -111,9 +137,10 @@ struct RaftCall {
 
     /// Returns the id.
     std::uint64_t get_id() const { return id; }
-    /// Returns the size of your transition, if it tells its size.
-    auto get_size() const requires requires(T& own) { own.get_size(); }
-    { return transition.get_size(); }
+    /// Returns the size of your transition, if it tells its size or is a variant of such types.
+    std::uint64_t get_size() const requires answering_detail::has_size<T> {
+        return answering_detail::size_of(transition);
+    }
 };
 
 /// Lists the fields of a call for encoding.hpp.

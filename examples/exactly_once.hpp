@@ -21,7 +21,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -48,9 +47,10 @@ struct RaftRequest {
     std::optional<RaftRequestId> id = {};   ///< Empty for a transition outside of all sessions.
     std::optional<OpenSession> opens = {};  ///< If set, the request only opens a session.
 
-    /// Returns the size of your transition, if it tells its size.
-    auto get_size() const requires requires(T& own) { own.get_size(); }
-    { return transition.get_size(); }
+    /// Returns the size of your transition; see RaftCall::get_size.
+    std::uint64_t get_size() const requires answering_detail::has_size<T> {
+        return answering_detail::size_of(transition);
+    }
 };
 
 namespace exactly_once_detail {
@@ -83,8 +83,8 @@ class CallHead {
 
 // ===== Recognizing a retry =======================================================================
 
-/// Hashes a transition through its fields(), with FNV-1a. Snapshots store the result. It skips
-/// values with a custom encoding, since those may give different bytes for equal values.
+/// Hashes a transition through its fields(), with FNV-1a. Snapshots store the result. A custom
+/// encoding is of no use here, since it may give different bytes for equal values.
 class Digest : public encoding_detail::Inspector {
  public:
     static std::uint64_t of(const auto& value) {
@@ -98,11 +98,17 @@ class Digest : public encoding_detail::Inspector {
  private:
     template <class X>
     void add(const X& value) {
-        if constexpr (requires { value.get_raft_identity(); })
+        constexpr bool has_identity = requires(X & any) { any.get_raft_identity(); };
+        static_assert(has_identity || encoding_detail::ListsFields<X>,
+                      "little_raft: to tell a retry from a different transition, this type needs "
+                      "void fields(auto& bytes, YourType& value), or a get_raft_identity() const "
+                      "that returns a std::string or a std::tie of its members");
+        if constexpr (has_identity)
             add(value.get_raft_identity());
         else if constexpr (encoding_detail::ListsFields<X>)
             fields(*this, const_cast<X&>(value));
     }
+    void add(const encoding_detail::Omitted&) {}
     template <Number N>
     void add(const N& number) {
         if constexpr (std::is_floating_point_v<N>)
@@ -150,27 +156,26 @@ class Digest : public encoding_detail::Inspector {
     std::uint64_t sum_ = 0xcbf29ce484222325;
 };
 
-/// What a session keeps of a request.
-template <class A>
-struct KeptAnswer {
-    std::uint64_t digest = 0;
-    A answer = {};
-
-    bool operator==(const KeptAnswer& other) const requires std::equality_comparable<A> {
-        return digest == other.digest && answer == other.answer;
-    }
-    friend void fields(auto& bytes, KeptAnswer& kept) { bytes(kept.digest, kept.answer); }
-};
-
 // ===== The layers between AnsweringMachine and M =================================================
 
-/// Lets Sessions pass a transition on without copying it.
-template <class T>
+/// Lets Sessions pass a request on without copying its transition.
+template <class M>
 struct Borrowed {
-    const T* transition = nullptr;
+    const typename M::Transition* transition = nullptr;
     std::uint64_t digest = 0;
+    std::optional<session_detail::AnswerOf<M>>* answer = nullptr;  // Set if it is applied.
     int get_id() const { return 0; }
 };
+
+template <class M>
+session_detail::AnswerOf<M> apply_to(M& machine, const typename M::Transition& transition) {
+    if constexpr (std::is_void_v<decltype(machine.apply_transition(transition))>) {
+        machine.apply_transition(transition);
+        return {};
+    } else {
+        return machine.apply_transition(transition);
+    }
+}
 
 // g++ would warn of each parameter below that has the name of a member of M.
 #ifdef __GNUC__
@@ -178,41 +183,30 @@ struct Borrowed {
 #pragma GCC diagnostic ignored "-Wshadow"
 #endif
 
-/// Makes M Sessionable. The AnsweringMachine above it has the pending calls.
+/// Makes M Sessionable. The AnsweringMachine above it has the pending calls. What a session keeps
+/// of a request is its digest and its answer as bytes, which makes snapshots cheap.
 template <class M>
 struct InSession : M, session_detail::AddsSessionsLater {
-    using Transition = Borrowed<typename M::Transition>;
-    using RaftKept = KeptAnswer<session_detail::AnswerOf<M>>;
-
-    static_assert(!AppliesInSteps<M>,
-                  "little_raft: an ExactlyOnceMachine cannot apply a transition in steps");
-    static_assert(!(requires { &M::get_pending_transitions; }) &&
-                      !(requires { &M::get_pending_reads; }),
-                  "little_raft: the state machine inside an ExactlyOnceMachine must not have "
-                  "get_pending_transitions or get_pending_reads");
+    using Transition = Borrowed<M>;
 
     template <class... Arguments>
     explicit InSession(std::in_place_t, Arguments&&... arguments)
         : M{std::forward<Arguments>(arguments)...} {}
 
-    RaftKept apply_transition(const Transition& borrowed) {
-        if constexpr (std::is_void_v<decltype(M::apply_transition(*borrowed.transition))>) {
-            M::apply_transition(*borrowed.transition);
-            return {borrowed.digest};
-        } else {
-            return {borrowed.digest, M::apply_transition(*borrowed.transition)};
-        }
+    std::string apply_transition(const Transition& request) {
+        Writer kept;
+        kept(request.digest,
+             request.answer->emplace(exactly_once_detail::apply_to<M>(*this, *request.transition)));
+        return std::move(kept.bytes);
     }
     std::vector<Transition> get_pending_transitions() { return {}; }
     void register_transition_state(int, TransitionState) {}
-    void register_answer(const SessionAnswer<RaftKept>& answer) { raft_last_answer = answer; }
+    void register_answer(const SessionAnswer<std::string>& answer) { raft_last_answer = answer; }
 
-    std::string encode_answer(const RaftKept& kept) const { return little_raft::encode(kept); }
-    std::optional<RaftKept> decode_answer(std::string_view bytes) const {
-        return little_raft::decode<RaftKept>(bytes);
-    }
+    SessionAnswer<std::string> raft_last_answer;  // It points into the session table.
 
-    SessionAnswer<RaftKept> raft_last_answer;  // It points into the session table.
+ private:
+    using Read = void;  // Sessions would take a Read of M for a part of LinearizableReads.
 };
 
 #ifdef __GNUC__
@@ -223,13 +217,14 @@ struct InSession : M, session_detail::AddsSessionsLater {
 template <class M>
 class WithSessions : public Sessions<InSession<M>> {
     using Base = Sessions<InSession<M>>;
+    using Answer = session_detail::AnswerOf<M>;
     using Base::get_pending_reads;
     using Base::get_pending_transitions;
 
  public:
     using Transition = RaftRequest<typename M::Transition>;
     /// Why the request was not applied, or the new session, or M's answer.
-    using Reply = std::variant<RaftCallReason, ClientId, session_detail::AnswerOf<M>>;
+    using Reply = std::variant<RaftCallReason, ClientId, Answer>;
 
     template <class... Arguments>
     explicit WithSessions(Arguments&&... arguments)
@@ -243,7 +238,7 @@ class WithSessions : public Sessions<InSession<M>> {
         }
         if (request.id) return apply_once(*request.id, request.transition);
         return Reply(std::in_place_index<2>,
-                     Base::machine().apply_transition({&request.transition}).answer);
+                     exactly_once_detail::apply_to<M>(Base::machine(), request.transition));
     }
 
  private:
@@ -255,13 +250,24 @@ class WithSessions : public Sessions<InSession<M>> {
         const std::uint64_t first_kept =
             id.sequence - (std::min)(id.sequence, session->answers_max - 1);
         const std::uint64_t digest = Digest::of(transition);
-        Base::apply_transition({id.client, id.sequence, first_kept,
-                                Borrowed<typename M::Transition>{&transition, digest}});
-        const auto* kept = Base::machine().raft_last_answer.answer;
+        std::optional<Answer> answer;
+        Base::apply_transition(
+            {id.client, id.sequence, first_kept, Borrowed<M>{&transition, digest, &answer}});
+        if (answer) return Reply(std::in_place_index<2>, std::move(*answer));
+        const std::string* kept = Base::machine().raft_last_answer.answer;
         if (!kept) return Reply(std::in_place_index<0>, RaftCallReason::sequence_too_old);
-        if (kept->digest != digest)
+        return repeat_answer({*kept}, digest);
+    }
+
+    static Reply repeat_answer(Reader kept, std::uint64_t digest) {
+        std::uint64_t first_digest = 0;
+        kept(first_digest);
+        if (first_digest != digest)
             return Reply(std::in_place_index<0>, RaftCallReason::sequence_reused);
-        return Reply(std::in_place_index<2>, kept->answer);
+        std::optional<Answer> answer = little_raft::decode<Answer>(kept.bytes);
+        // An earlier version of the program has stored an answer of another type.
+        if (!answer) return Reply(std::in_place_index<0>, RaftCallReason::sequence_too_old);
+        return Reply(std::in_place_index<2>, std::move(*answer));
     }
 };
 
@@ -280,12 +286,24 @@ void fields(auto& bytes, RaftCall<RaftRequest<T>>& call) {
 
 /// An AnsweringMachine with client sessions [PhD 6.3], which are a part of the replicated state
 /// and of its snapshots. It has the same `poll`, `start` and `notify`, and the same rules for
-/// callbacks. M needs only `using Transition` and `apply_transition`, and may have snapshots that
-/// are in memory.
+/// callbacks. M needs only `using Transition` and `apply_transition`, whose result encoding.hpp
+/// must support. M may have snapshots, which the Storage saves.
 template <class M>
 class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSessions<M>> {
     using Inner = exactly_once_detail::WithSessions<M>;
     using Base = AnsweringMachine<Inner>;
+
+    static_assert(!AppliesInSteps<M>,
+                  "little_raft: an ExactlyOnceMachine cannot apply a transition in steps");
+    static_assert(!(requires { &M::get_pending_transitions; }) &&
+                      !(requires { &M::get_pending_reads; }),
+                  "little_raft: the state machine inside an ExactlyOnceMachine must not have "
+                  "get_pending_transitions or get_pending_reads");
+    // Safety: a snapshot that M saves by itself lacks the sessions.
+    static_assert(!detail::KeepsSnapshot<M>,
+                  "little_raft: the state machine inside an ExactlyOnceMachine must not have "
+                  "get_snapshot; let a Storage that SavesRaftSnapshots, such as FileStorage, save "
+                  "the snapshot. To keep existing files, see guide/clients.md");
 
  public:
     /// What M's apply_transition returns. If that is void, the callback's pointer is always null.
@@ -303,7 +321,7 @@ class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSess
     /// repeat after any outcome, because a session that nobody uses expires.
     void open_session(Duration timeout,
                       std::function<void(RaftCallStatus, const ClientId*)> callback,
-                      OpenSession limits = {}) {
+                      OpenSession limits = {.answers_max = 8}) {
         submit_request<1>({.opens = limits}, timeout, std::move(callback));
     }
 

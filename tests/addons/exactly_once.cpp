@@ -140,8 +140,15 @@ void fields(auto& bytes, Stamped& stamped) { bytes(stamped.item, stamped.receive
 
 struct Opaque {
     std::string bytes;
+    std::string get_raft_identity() const { return bytes; }
 };
 [[maybe_unused]] void fields(Writer& bytes, Opaque& opaque) { bytes(opaque.bytes); }
+
+struct OnConnection {
+    int amount = 0;
+    int connection = 0;
+};
+void fields(auto& bytes, OnConnection& call) { bytes(call.amount, bytes.omit(call.connection)); }
 
 std::string hex(std::string_view bytes) {
     std::string digits;
@@ -237,11 +244,85 @@ TEST_CASE("a sequence number that is reused for a different transition gets no a
     CHECK_FALSE(is_retry<std::variant<int, long>>(1, 2));
 }
 
-TEST_CASE("a retry may differ outside its identity, and in values with a custom encoding") {
+TEST_CASE("a retry may differ outside its identity, and in members that are not encoded") {
     using Command = std::variant<Payment, Stamped>;
     CHECK(is_retry<Command>(Stamped{"vase", Time(1s)}, Stamped{"vase", Time(2s)}));
     CHECK_FALSE(is_retry<Command>(Stamped{"vase", Time(1s)}, Stamped{"lamp", Time(1s)}));
-    CHECK(is_retry(Opaque{"one encoding"}, Opaque{"another"}));
+    CHECK_FALSE(is_retry(Opaque{"vase"}, Opaque{"lamp"}));
+    CHECK(is_retry(OnConnection{1, 2}, OnConnection{1, 3}));
+}
+
+TEST_CASE("a reused sequence number does not return another client's receipt") {
+    Hosts cluster(1);
+    const RaftRequestId id{open_session(cluster), 1};
+    CHECK(pay(cluster, {"ann", 5}, id) == "5");
+    const std::size_t leader = await_leader(cluster);
+    RaftCallStatus seen;
+    cluster.hosts[leader].machine->submit(id, {"bob", 7}, 1s,
+                                          [&](RaftCallStatus status, const Receipt* receipt) {
+                                              seen = status;
+                                              CHECK(receipt == nullptr);
+                                          });
+    cluster.run(1s, false);
+    CHECK(seen.reason == RaftCallReason::sequence_reused);
+    CHECK(seen.leader == ReplicaId{leader + 1});
+    CHECK(pay(cluster, {"bob", 0}) == "0");
+}
+
+TEST_CASE("each kind of call has its own timeout") {
+    std::vector<int> ended;
+    Hosts cluster(1);
+    const RaftRequestId id{open_session(cluster), 1};
+    const std::size_t leader = await_leader(cluster);
+    cluster.isolated = {leader + 1};
+    cluster.run(25ms, false);
+    const auto note = [&](int call) {
+        return [&ended, call](RaftCallStatus status, const void*) {
+            ended.push_back(status.reason == RaftCallReason::timed_out ? call : -call);
+        };
+    };
+    Machine& machine = *cluster.hosts[leader].machine;
+    machine.read(75ms, note(1));
+    machine.submit(id, {"ann", 5}, 175ms, note(2));
+    machine.open_session(275ms, note(3));
+    machine.submit({"ann", 5}, 375ms, note(4));
+    for (int call = 1; call <= 4; ++call) {
+        cluster.run(100ms, false);
+        CHECK(std::exchange(ended, {}) == std::vector{call});
+    }
+}
+
+TEST_CASE("the options limit the calls, and a session covers eight sequence numbers by default") {
+    RaftCallReason reason = RaftCallReason::none;
+    ExactlyOnceMachine<Counter<int>> machine({.calls_max = 1});
+    machine.open_session(1s, {});
+    machine.submit(1, 1s, [&](RaftCallStatus status, const void*) { reason = status.reason; });
+    CHECK(reason == RaftCallReason::overloaded);
+    CHECK(machine.get_pending_transitions().at(0).transition.opens == OpenSession{10'000, 8});
+}
+
+TEST_CASE("after the answer's type has changed, only the retries of older requests are refused") {
+    struct NewBank : Bank {
+        struct Read {};  // A type of this name is not a part of LinearizableReads here.
+        std::int64_t apply_transition(const Payment& payment) {
+            return Bank::apply_transition(payment).balance;
+        }
+    };
+    Alone<Bank> before;
+    const ClientId client = before.open();
+    before.submit({client, 1}, {"ann", 5});
+    Alone<NewBank> after;
+    after.machine.set_snapshot({{}, before.machine.create_snapshot({}, {}, {})});
+    CHECK(after.submit({client, 1}, {"ann", 5}).reason == RaftCallReason::sequence_too_old);
+    CHECK(after.submit({client, 2}, {"ann", 5}).reason == RaftCallReason::none);
+    CHECK(after.machine.machine().balances.at("ann") == 10);
+}
+
+TEST_CASE("a transition that is a variant has the size of its alternative") {
+    using Command = std::variant<int, Payment>;
+    CHECK(RaftCall<Command>{1, Payment{"ann", 5}}.get_size() == 3);
+    CHECK(RaftCall<Command>{1, 5}.get_size() == 0);
+    CHECK(RaftCall<RaftRequest<Command>>{1, {Payment{"ann", 5}}}.get_size() == 3);
 }
 
 TEST_CASE("calls and snapshots have the bytes of an AnsweringMachine until sessions are used") {

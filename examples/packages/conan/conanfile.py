@@ -26,7 +26,8 @@ class LittleRaft(ConanFile):
         self.version = re.search(r'#define LITTLE_RAFT_VERSION "(.*)"', header).group(1)
 
     def export_sources(self):
-        addons = [f"examples/{name}.hpp" for name in ["answering", "encoding", "exactly_once", "file_storage", "sessions", "syncs_beside"]]
+        names = ["answering", "encoding", "exactly_once", "file_storage", "sessions", "syncs_beside"]
+        addons = [f"examples/{name}.hpp" for name in names]
         for pattern in ["CMakeLists.txt", "LICENSE", "little_raft.hpp", "tests/testing/*.hpp", *addons,
                         "examples/little_raft.cppm", "examples/packages/usage"]:
             copy(self, pattern, self._repository, self.export_sources_folder, excludes=[".build", ".git"])

@@ -25,24 +25,41 @@ void fields(auto& bytes, Bid& bid) { bytes(bid.item, bid.amount); }
 
 /// In this file, `Members` is lr::Membership if the members can change, and otherwise empty.
 template <class... Members>
-class Auction {
- public:
+struct Bids {
     using Transition = Bid;
     using SnapshotData = std::string;
     using Snapshot = lr::Snapshot<std::string, Members...>;
 
-    explicit Auction(const std::string& path) : files_(path) {}
+    explicit Bids(const std::string&) {}
 
     int apply_transition(const Bid& bid) {
         int& amount = highest[bid.item];
         return amount = std::max(amount, bid.amount);
     }
-    std::string create_snapshot(lr::Index index, lr::Term term, const Members&... members) {
-        save({{term, index}, lr::encode(highest), members...});
+    std::string create_snapshot(lr::Index, lr::Term, const Members&...) {
         return lr::encode(highest);
     }
     void set_snapshot(const Snapshot& snapshot) {
         highest = lr::decode<decltype(highest)>(snapshot.data).value();
+    }
+
+    std::map<std::string, int> highest;
+};
+
+/// Saves its snapshot by itself, as the auction did before FileStorage could.
+template <class... Members>
+class Auction : public Bids<Members...> {
+ public:
+    using Snapshot = lr::Snapshot<std::string, Members...>;
+
+    explicit Auction(const std::string& path) : Bids<Members...>(path), files_(path) {}
+
+    std::string create_snapshot(lr::Index index, lr::Term term, const Members&... members) {
+        save({{term, index}, lr::encode(this->highest), members...});
+        return lr::encode(this->highest);
+    }
+    void set_snapshot(const Snapshot& snapshot) {
+        Bids<Members...>::set_snapshot(snapshot);
         save(snapshot);
     }
     std::optional<Snapshot> get_snapshot() {
@@ -50,8 +67,6 @@ class Auction {
         if (bytes.empty()) return std::nullopt;
         return lr::decode<Snapshot>(bytes).value();
     }
-
-    std::map<std::string, int> highest;
 
  private:
     void save(const Snapshot& snapshot) {
@@ -76,7 +91,7 @@ struct Network {
 
 using FixedMachine = lr::AnsweringMachine<Auction<>>;
 using ChangingMachine = lr::AnsweringMachine<Auction<lr::Membership>>;
-using SessionsMachine = lr::ExactlyOnceMachine<Auction<>>;
+using SessionsMachine = lr::ExactlyOnceMachine<Bids<>>;
 
 struct ChangingNetwork : Network<ChangingMachine, lr::Membership> {
     std::optional<lr::Membership> get_pending_membership() { return std::nullopt; }
@@ -85,7 +100,7 @@ struct ChangingNetwork : Network<ChangingMachine, lr::Membership> {
 
 template <class Machine, class Cluster, class... Members>
 struct Host {
-    using State = Auction<Members...>;
+    using State = Bids<Members...>;
     using Storage = lr::FileStorage<typename Machine::Transition, Members...>;
 
     /// One replica of the archives has never run.
