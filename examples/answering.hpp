@@ -260,14 +260,16 @@ class AnsweringMachine : public M {
 
     /// The replica calls this function and those below; see StateMachine.
     std::vector<Transition> get_pending_transitions() { return raft_writes_.take_new(); }
-    /// Applies a transition, and answers its client if that client waits here.
-    void apply_transition(const Transition& call) {
+    /// Applies a transition, and answers its client if that client waits here. The test kit
+    /// compares the returned answer between replicas.
+    Answer apply_transition(const Transition& call) {
         if constexpr (std::is_void_v<Answer>) {
             M::apply_transition(call.transition);
             raft_writes_.end(call.id, RaftCallOutcome::answered);
         } else {
-            const Answer& answer = M::apply_transition(call.transition);
+            Answer answer = M::apply_transition(call.transition);
             raft_writes_.end(call.id, RaftCallOutcome::answered, &answer);
+            return answer;
         }
     }
     /// Ends a call that will get no answer.
