@@ -177,6 +177,14 @@ struct Printing : Subject<Store> {
     static std::string show(const auto& put) { return put.key; }
 };
 
+/// Its operator== sees only a part of the state.
+struct PartlyComparable : Store {
+    bool operator==(const PartlyComparable& other) const { return values == other.values; }
+};
+struct PartlyComparableTest : Printing {
+    using Machine = PartlyComparable;
+};
+
 /// What a check says of a machine with a flaw.
 template <class Run>
 Check with(Flaw flaw, Run run) {
@@ -266,10 +274,11 @@ TEST_CASE("machines that follow from their transitions pass") {
 TEST_CASE("machines that do not are caught, by as few transitions as will do") {
     Check check = with(Flaw::counts_calls_of_the_process, [] { return check_machine<Sound>(); });
     caught(check, "two state machines differ");
-    CHECK(lines_of(check.text) == 2);
+    caught(check, "Likely cause: apply_transition is not deterministic");
+    CHECK(lines_of(check.text) == 3);
     check = with(Flaw::looks_at_its_address, [] { return check_machine<Sound>(); });
     caught(check, "    k3=");
-    CHECK(lines_of(check.text) == 2);
+    CHECK(lines_of(check.text) == 3);
     caught(with(Flaw::listens_to_queued, [] { return check_machine<Sound>(); }),
            "one ran as on a leader");
     caught(with(Flaw::snapshots_disturb, [] { return check_machine<Sound>(); }),
@@ -302,9 +311,15 @@ TEST_CASE("snapshots that are not are caught") {
            "create_snapshot changes the state");
 }
 
+TEST_CASE("the subject's state takes precedence over the machine's operator==") {
+    caught(with(Flaw::forgets_a_field, [] { return check_snapshots<PartlyComparableTest>(); }),
+           "does not restore the state");
+}
+
 TEST_CASE("a failed snapshot check prints both states of its smallest case") {
     caught(with(Flaw::forgets_a_field, [] { return check_snapshots<Printing>(); }),
-           "Actual state:   (0, {(\"k\", 7)})\nExpected state: (1, {(\"k\", 7)})\n");
+           "Actual state:   (0, {(\"k\", 7)})\nExpected state: (1, {(\"k\", 7)})\n"
+           "First difference: member 1: 0 instead of 1\n");
     const Check check = with(Flaw::returns_other_data, [] { return check_snapshots<Printing>(); });
     CHECK_MESSAGE(check.text.find("Actual state") == std::string::npos, check.text);
 }

@@ -286,7 +286,9 @@ TEST_CASE("a failure is reproduced by its RC_PARAMS and by its test case") {
     CHECK(says(replay<StoreTest>("", "| 1.x", some(1)), "not a valid schedule"));
 
     CHECK(says(check_store(Mistake::none, network, some(1), rc_params), "no longer fails"));
-    CHECK(says(check_store(Mistake::none, {}, some(1), rc_params), "No schedule ran"));
+    const SimulationResult other = check_store(Mistake::none, {}, some(1), rc_params);
+    CHECK_FALSE(other.passed);
+    CHECK(says(other, "No schedule ran"));
 }
 
 TEST_CASE("the report of a typical mistake names its cause") {

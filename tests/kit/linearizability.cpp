@@ -225,7 +225,8 @@ void compare(const std::vector<Operation<Model>>& history, Seen& seen) {
     Linearizability result = check_linearizability<Model>(history);
     ++seen.histories;
     ++(good ? seen.good : seen.bad);
-    bool right = result.verdict == (good ? Verdict::linearizable : Verdict::not_linearizable) &&
+    const Verdict when_good = by_answer.empty() ? Verdict::undecided : Verdict::linearizable;
+    bool right = result.verdict == (good ? when_good : Verdict::not_linearizable) &&
                  result.culprit.has_value() != good &&
                  (good || *result.culprit == by_answer[count]) &&
                  is_explained_by<Model>(history, by_answer, count, result.order);
@@ -272,10 +273,10 @@ void for_all_histories(std::size_t size, const std::vector<Operation<Model>>& ki
 
 }  // namespace
 
-TEST_CASE("a history without an answer passes with a warning") {
+TEST_CASE("a history without an answer is undecided") {
     const Linearizability result = check_linearizability<Register>({});
-    CHECK(result.verdict == Verdict::linearizable);
-    CHECK(result.text.find("Warning: the history has no answer") != std::string::npos);
+    CHECK(result.verdict == Verdict::undecided);
+    CHECK(result.text.find("nothing was tested") != std::string::npos);
 }
 
 TEST_CASE("histories of a register whose verdict is known") {
@@ -286,7 +287,6 @@ TEST_CASE("histories of a register whose verdict is known") {
         std::size_t culprit = 0;
     };
     const std::vector<Row> table{
-        {"nothing happened", {}, true},
         {"one after another", {write(1, 1, 0, 1), read(1, 1, 2, 3)}, true},
         {"a stale read", {write(1, 1, 0, 1), write(1, 2, 2, 3), read(2, 1, 4, 5)}, false, 2},
         {"a read that overlaps a write sees the old value",

@@ -174,13 +174,15 @@ TEST_CASE("a machine may hold its pending transitions back") {
 }
 
 TEST_CASE("a snapshot without the next id is found") {
-    finds(Mistake::snapshot_lacks_next_id,
-          {"Likely cause: create_snapshot omits part of the state", "{{(1000, {1, ", "clock"});
+    const SimulationResult found = finds(Mistake::snapshot_lacks_next_id,
+                                         {"Likely cause: create_snapshot omits part of the state",
+                                          "{{(1000, {1, ", "First difference: member "});
+    CHECK(found.failure->explanation.find("clock") == std::string::npos);
 }
 
 TEST_CASE("a snapshot that is merged into the old leases is found") {
     finds(Mistake::snapshot_is_merged,
-          {"Likely cause: set_snapshot keeps part of the old state", "Release {100", "clock"});
+          {"Likely cause: set_snapshot keeps part of the old state", "Release {100"});
 }
 
 TEST_CASE("a renewal that reads a clock is found") {

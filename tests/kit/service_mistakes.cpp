@@ -279,7 +279,9 @@ TEST_CASE("a correct service gets no warning") {
 TEST_CASE("an encoding that forgets a field or a kind of message is named") {
     fails(check_bank(Twist::encoding_loses_amount), "Likely cause: the encoding");
     fails(check_serialization<BankTest>(), "these fields changed: entries");
+    fails(check_serialization<BankTest>(), "Order, member 4: 0 instead of 50");
     fails(check_wire(Twist::encoding_loses_amount), "differs in entries");
+    fails(check_wire(Twist::encoding_loses_amount), "First difference: entries, element ");
     fails(check_bank(Twist::refuses_timeout_now), "decode rejects TimeoutNow");
     fails(check_serialization<BankTest>(), "TimeoutNow");
 }
@@ -305,10 +307,23 @@ TEST_CASE("a zero byte in a string does not cut off a report") {
     CHECK(detail::printed(std::string{'a', 0, 'b'}) == R"("a\0b")");
 }
 
-TEST_CASE("a lost field without an effect causes only a warning") {
-    passes_silently(check_bank(Twist::loses_connection, 5));
-    warns(check_serialization<BankTest>(), "a field of a transition is lost");
-    warns(check_storage<BankTest>(few_crashes), "a field of a transition is lost");
+TEST_CASE("a lost field fails the check even if it has no effect") {
+    fails(check_bank(Twist::loses_connection, 20), "a field of a transition is lost");
+    fails(check_serialization<BankTest>(), "a field of a transition is lost");
+    fails(check_storage<BankTest>(few_crashes), "a field of a transition is lost");
+    fails(check_wire(Twist::loses_connection), "a field of a transition is lost");
+}
+
+TEST_CASE("a field that is not replicated may be left at its default") {
+    struct WithoutConnection : BankTest {
+        static Order transition(Random& random, std::uint64_t id, const Bank& bank) {
+            Order order = BankTest::transition(random, id, bank);
+            order.connection = 0;
+            return order;
+        }
+    };
+    twist = Twist::loses_connection;
+    passes_silently(check_serialization<WithoutConnection>({.rounds = 10}));
 }
 
 TEST_CASE("a state that depends on waiting clients is found") {
@@ -320,33 +335,36 @@ TEST_CASE("a state that depends on waiting clients is found") {
     fails(check_machine<ComparesPending>(), "when a client waits");
 }
 
-TEST_CASE("a machine may hold transitions back, and may compare what it knows of clients") {
+TEST_CASE("a machine may delay transitions, but its clients must be testable") {
     twist = Twist::hands_over_singly;
     passes_silently(check_machine<ComparesPending>());
-    warns(check_machine<ComparesClients>(), "raft_submit alone makes two state machines differ");
+    fails(check_machine<ComparesClients>(), "raft_submit alone makes two state machines differ");
     twist = Twist::holds_all_back;
-    warns(check_machine<ComparesPending>(), "held back");
+    fails(check_machine<ComparesPending>(), "held back");
 }
 
-TEST_CASE("ids from a counter cause a warning") {
-    warns(check_bank(Twist::counts_ids, 5), "unique across replicas and restarts");
+TEST_CASE("ids from a counter are found") {
+    fails(check_bank(Twist::counts_ids, 5), "unique across replicas and restarts");
 }
 
-TEST_CASE("a transport that loses or repeats messages systematically causes a warning") {
+TEST_CASE("a transport's size limit causes only a warning") {
     warns(check_wire(Twist::loses_large_chunks), "snapshot_chunk_bytes");
     warns(check_wire(Twist::loses_large_chunks, 2), "(16 KiB of content)");
     warns(check_wire(Twist::loses_large_appends), "append_bytes_max");
     warns(check_wire(Twist::loses_large_appends), "a short read");
-    warns(check_wire(Twist::refuses_timeout_now), "no message of type TimeoutNow");
-    warns(check_wire(Twist::keeps_inbox), "clears its list");
-    warns(check_wire(Twist::keeps_last_message), "most messages were lost");
 }
 
-TEST_CASE("an exception in a trial that version 0.5.0 did not make causes only a warning") {
-    warns(check_wire(Twist::throws_for_large_appends), "append_bytes_max");
-    warns(check_wire(Twist::receiver_throws_for_large_appends), "append_bytes_max");
+TEST_CASE("a transport that loses or repeats messages systematically fails") {
+    fails(check_wire(Twist::refuses_timeout_now), "No message of type TimeoutNow");
+    fails(check_wire(Twist::keeps_inbox), "clears its list");
+    fails(check_wire(Twist::keeps_last_message), "frames and queues");
+}
+
+TEST_CASE("an exception fails the check") {
+    fails(check_wire(Twist::throws_for_large_appends), "the message is too long");
+    fails(check_wire(Twist::receiver_throws_for_large_appends), "the message is too long");
     twist = Twist::requires_client_of_refusal;
-    warns(check_machine<BankTest>(), "no such client");
+    fails(check_machine<BankTest>(), "no such client");
 }
 
 TEST_CASE("a failure that does not repeat is not shrunk") {
@@ -362,19 +380,19 @@ TEST_CASE("a failure that does not repeat is not shrunk") {
     CHECK(runs == 3);
 }
 
-TEST_CASE("a check that has tested nothing warns") {
+TEST_CASE("a check that has tested nothing fails") {
     const std::string nothing = "has tested nothing";
-    warns(check_bank(Twist::none, 0), nothing);
-    warns(check_wire(Twist::none, 0), nothing);
-    warns(check_machine<BankTest>({.rounds = 0}), nothing);
-    warns(check_serialization<BankTest>({.rounds = 0}), nothing);
-    warns(check_storage<BankTest>(StorageSettings{{.rounds = 0}}), nothing);
-    warns(check_restarts<BankTest>([](const auto&) { return std::make_unique<Bank>(); },
+    fails(check_bank(Twist::none, 0), nothing);
+    fails(check_wire(Twist::none, 0), nothing);
+    fails(check_machine<BankTest>({.rounds = 0}), nothing);
+    fails(check_serialization<BankTest>({.rounds = 0}), nothing);
+    fails(check_storage<BankTest>(StorageSettings{{.rounds = 0}}), nothing);
+    fails(check_restarts<BankTest>([](const auto&) { return std::make_unique<Bank>(); },
                                    {{.rounds = 0}}),
           nothing);
-    warns(check_pending<BankTest>(BankTest::raft_submit, {.length = 3}), nothing);
+    fails(check_pending<BankTest>(BankTest::raft_submit, {.length = 3}), nothing);
     twist = Twist::opens_no_account;
-    warns(check_snapshots<BankTest>(), nothing);
+    fails(check_snapshots<BankTest>(), nothing);
 }
 
 TEST_CASE("values without an operator== are compared field by field") {

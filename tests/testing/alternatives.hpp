@@ -108,6 +108,11 @@ class ChangeCounts {
         while (!counts_.empty() && counts_.back().applied == 0) counts_.pop_back();
     }
 
+    bool has_change() const {
+        return std::any_of(counts_.begin(), counts_.end(),
+                           [](const Count& count) { return count.changed > 0; });
+    }
+
     /// Returns whole lines, or an empty string if no command was counted. The warnings also go to
     /// stderr, because test frameworks do not print the text of a check that passes.
     std::string report() const {

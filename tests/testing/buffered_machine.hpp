@@ -66,8 +66,8 @@ class BufferedMachine {
     LogPosition get_durable_position() requires Traits::keeps_own_state {
         return inner_->get_durable_position();
     }
-    void apply_transition(const Transition& transition) {
-        Traits::apply(*inner_, transition, next_);
+    ApplyResult apply_transition(const Transition& transition) {
+        return Traits::apply_for_result(*inner_, transition, next_);
     }
     std::vector<Transition> get_pending_transitions() { return inner_->get_pending_transitions(); }
 
@@ -151,7 +151,11 @@ struct BufferedSubject : Subject<BufferedMachine<S>> {
     static T transition(Random& random, std::uint64_t number, const BufferedMachine<S>& state) {
         return Traits::transition(random, number, {}, &state.inner());
     }
-    static bool equal(const BufferedMachine<S>& a, const BufferedMachine<S>& b) {
+    static decltype(auto) state(const BufferedMachine<S>& machine) requires Traits::has_state {
+        return S::state(machine.inner());
+    }
+    static bool equal(const BufferedMachine<S>& a,
+                      const BufferedMachine<S>& b) requires(!Traits::has_state) {
         return Traits::equal(a.inner(), b.inner());
     }
     static std::string show(const T& transition) { return Traits::show(transition); }

@@ -13,6 +13,7 @@
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -34,15 +35,11 @@ class TransportTrial {
             await_from(first);
         }
         if (fault_.empty()) find_dead_link();
-        if (!fault_.empty()) return {false, fault_};
+        if (fault_.empty()) judge_counts();
+        if (fault_.empty()) find_dead_kind();
         std::string text = std::to_string(sent_.size()) + " messages sent, " +
                            std::to_string(received_) + " received";
-        if (received_ == 0) {
-            add_warning(text, "check_cluster has tested nothing, because no message arrived.");
-        } else {
-            warn_of_counts(text);
-            warn_of_large_messages(text);
-        }
+        if (fault_.empty()) warn_of_large_messages(text);
         return {fault_.empty(), fault_.empty() ? text : fault_};
     }
 
@@ -93,7 +90,8 @@ class TransportTrial {
         ++received_;
         auto found = by_term_.find(message.term.value);
         Sent* sent = found == by_term_.end() ? nullptr : &sent_[found->second];
-        std::string apart = sent ? difference<S>(sent->message, message) : "";
+        const Differences<S> differences(sent ? sent->message : message, message);
+        const std::string& apart = differences.text();
         if (sent && apart.empty() && sent->message.to == self) return void(sent->arrived = true);
         fault_ = "Replica " + std::to_string(self.value) + " received\n    " +
                  show_message<S>(message) + "\n";
@@ -103,7 +101,7 @@ class TransportTrial {
             fault_ += "which was sent to replica " + std::to_string(sent->message.to.value) + ".\n";
         } else {
             fault_ += "which differs in " + apart + " from what was sent:\n    " +
-                      show_message<S>(sent->message) + "\n";
+                      show_message<S>(sent->message) + "\n" + differences.details();
         }
     }
 
@@ -120,24 +118,36 @@ class TransportTrial {
         }
     }
 
-    void warn_of_counts(std::string& text) const {
-        constexpr std::uint64_t copies_max = 5;
+    void judge_counts() {
+        constexpr std::uint64_t copies_max = 5, sample_min = 20;
         Tally all;
-        std::map<std::string, Tally> kinds;
-        for (const Sent& sent : sent_) {
-            all.add(sent);
-            kinds[kind_of(sent.message)].add(sent);
+        for (const Sent& sent : sent_) all.add(sent);
+        if (received_ == 0) {
+            fault_ = "check_cluster has tested nothing, because no message arrived.\n";
+        } else if (all.sent >= sample_min && all.arrived < all.sent / 2) {
+            fault_ = "Only " + std::to_string(all.arrived) + " of " + std::to_string(all.sent) +
+                     " messages arrived. Check how the transport frames and queues messages that "
+                     "arrive together, and that settle waits long enough.\n";
+        } else if (received_ > copies_max * all.arrived) {
+            fault_ =
+                "The same messages arrive repeatedly. Check that receive_messages clears its "
+                "list.\n";
         }
-        for (const auto& [kind, tally] : kinds)
-            if (tally.is_dead()) add_warning(text, "no message of type " + kind + " arrived.");
-        if (all.arrived < all.sent / 2)
-            add_warning(text,
-                        "most messages were lost. Check how the transport frames and queues "
-                        "messages that arrive together, and that settle waits long enough.");
-        if (received_ > copies_max * all.arrived)
-            add_warning(text,
-                        "the same messages arrive repeatedly. Check that receive_messages clears "
-                        "its list.");
+    }
+
+    /// A type of which nothing has arrived gets more attempts, to rule out chance and size limits.
+    void find_dead_kind() {
+        constexpr int attempts = 10;
+        std::vector<Tally> kinds(message_kinds);
+        for (const Sent& sent : sent_) kinds[sent.message.body.index()].add(sent);
+        for (std::size_t kind = 0; kind < message_kinds; ++kind) {
+            for (int attempt = 1; kinds[kind].arrived == 0 && fault_.empty(); ++attempt) {
+                const Message message = draw_message<S>(random_, kind, number_);
+                if (carries(message)) break;
+                if (attempt == attempts && fault_.empty())
+                    fault_ = std::string("No message of type ") + kind_of(message) + " arrived.\n";
+            }
+        }
     }
 
     /// Tries the largest messages that a replica with default options sends.
@@ -148,6 +158,7 @@ class TransportTrial {
         while (lost < usual.snapshot_chunk_bytes &&
                suits(std::min<std::uint64_t>(lost, usual.append_bytes_max), lost))
             lost *= 2;
+        if (!fault_.empty()) return;
         add_warning(text,
                     "the transport loses large messages (" + std::to_string(lost / 1024) +
                         " KiB of content), so a follower may never catch up. Set "
@@ -188,7 +199,11 @@ class TransportTrial {
                 send(message);
                 await_from(sent_.size() - 1);
             };
-            if (thrown_by(exchange)) return false;
+            if (const auto error = thrown_by(exchange))
+                fault_ = std::string("The transport failed on a message of type ") +
+                         kind_of(message) + ": " + *error +
+                         ". An exception stops the replica, so drop a message that is too large "
+                         "instead.\n";
             if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
         }
         return false;
@@ -210,8 +225,8 @@ class TransportTrial {
 /// Messages must arrive whole and at the right replica, if they arrive. `endpoints[i]` is the
 /// Cluster of the replica with id i + 1; `settle()` is called between sending and asking, and lets
 /// the transport work: it waits a moment, or turns an event loop. Loss, repetition and another
-/// order are allowed; but something must arrive on every way. The check warns if large messages, or
-/// all messages of a kind, are lost.
+/// order are allowed; but most messages must arrive, and some on every way and of every type. The
+/// check warns if large messages are lost.
 template <class S, class C, class Settle>
 Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
                     ContractSettings settings = {}) {

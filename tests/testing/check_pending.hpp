@@ -129,8 +129,7 @@ Check check_pending(Submit submit, ContractSettings settings = {}) {
                                    ": the same id was used twice"};
         }
     }
-    return detail::passed_check("check_pending", number > 0,
-                                std::to_string(number) + " transitions");
+    return detail::verdict_of("check_pending", number > 0, std::to_string(number) + " transitions");
 }
 
 }  // namespace little_raft::testing

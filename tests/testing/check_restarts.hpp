@@ -39,6 +39,7 @@ class RestartTrial {
         return fault;
     }
     const std::string& trace() const { return trace_; }
+    const std::string& difference() const { return comparison_.lines; }
     std::uint64_t crashes() const { return crashes_; }
     bool has_saved_a_change() const {
         return !Traits::equal(*model_at(Traits::keeps_own_state ? last() : promised_),
@@ -56,10 +57,12 @@ class RestartTrial {
     static Membership members_at(Index index) { return {{{ReplicaId{index.value}, "an address"}}}; }
     Index last() const { return Index{log_.size()}; }
 
-    void apply(M& machine, Index after, Index end) const {
+    std::vector<ApplyResult> apply(M& machine, Index after, Index end) const {
+        std::vector<ApplyResult> results;
         for (; after < end; ++after)
-            apply_as_follower<S>(machine, log_[static_cast<std::size_t>(after.value)],
-                                 position_of(after + 1));
+            results.push_back(apply_as_follower<S>(
+                machine, log_[static_cast<std::size_t>(after.value)], position_of(after + 1)));
+        return results;
     }
     auto model_at(Index index) const {
         auto model = new_machine<S>();
@@ -188,7 +191,7 @@ class RestartTrial {
     }
 
     /// Does what a replica does at its start, and then applies the rest of the log.
-    std::string resume(M& machine, [[maybe_unused]] Index promised) const {
+    std::string resume(M& machine, [[maybe_unused]] Index promised) {
         auto is_in_log = [&](LogPosition at) {
             return at.index <= last() && at == position_of(at.index);
         };
@@ -213,21 +216,32 @@ class RestartTrial {
             if (kept.index < at.index) machine.set_snapshot(*snapshot);
             kept = (std::max)(kept, at);
         }
-        if (!Traits::equal(machine, *model_at(kept.index)))
-            return "its state does not match its position, entry " + show_position(kept);
-        apply(machine, kept.index, last());
-        return Traits::equal(machine, *model_at(last()))
-                   ? ""
-                   : "its state diverges when the rest of the log is applied";
+        return catch_up(machine, kept);
     }
 
-    bool is_right(const typename Traits::Given& snapshot) const {
+    /// Compares the machine, which claims to be at `kept`, with one that has never restarted.
+    std::string catch_up(M& machine, LogPosition kept) {
+        const auto model = model_at(kept.index);
+        if (comparison_.differ<S>(machine, *model))
+            return "its state does not match its position, entry " + show_position(kept);
+        const std::vector<typename Traits::T> rest(
+            log_.begin() + static_cast<std::ptrdiff_t>(kept.index.value), log_.end());
+        const std::vector<ApplyResult> actual = apply(machine, kept.index, last());
+        const std::vector<ApplyResult> expected = apply(*model, kept.index, last());
+        if (comparison_.differ<S>(machine, *model))
+            return "its state diverges when the rest of the log is applied";
+        if (comparison_.results_differ<S>(rest, actual, expected))
+            return "it returns a different result when the rest of the log is applied";
+        return {};
+    }
+
+    bool is_right(const typename Traits::Given& snapshot) {
         Index index = snapshot.last_included.index;
         if constexpr (Traits::keeps_membership)
             if (!same(snapshot.membership, members_at(index))) return false;
         auto restored = new_machine<S>();
         restored->set_snapshot(snapshot);
-        return Traits::equal(*restored, *model_at(index));
+        return !comparison_.differ<S>(*restored, *model_at(index));
     }
 
     void note(const std::string& what) {
@@ -244,6 +258,7 @@ class RestartTrial {
     Random random_{0};             // Chooses the crashes while the machine starts and ends.
     std::uint64_t crashes_ = 0;
     std::string trace_;
+    MachineComparison comparison_;
 };
 
 template <class S, class Medium>
@@ -267,14 +282,15 @@ Check check_restarts_in(Medium& medium, const typename Medium::Image& initial,
             std::string fault = trial.run(calls);
             crashes += trial.crashes();
             has_tested = has_tested || trial.has_saved_a_change();
-            if (!fault.empty()) text = fault + ". The calls so far:\n" + trial.trace();
+            if (!fault.empty())
+                text = fault + ". The calls so far:\n" + trial.trace() + trial.difference();
             return !fault.empty();
         };
         if (!fails(seeds)) continue;
         shrink(seeds, 1, fails);
         return {false, "The state machine does not survive a restart: " + text};
     }
-    return passed_check("check_restarts", has_tested, std::to_string(crashes) + " crashes");
+    return verdict_of("check_restarts", has_tested, std::to_string(crashes) + " crashes");
 }
 
 /// `Opened` is what `open` returns a pointer to: the machine, or a Storage that saves its

@@ -59,6 +59,16 @@ inline std::string damage(std::string text, Random& random) {
     return text;
 }
 
+/// Lines that say what a round trip has changed, or an empty string.
+template <class S, class Message>
+std::string round_trip_changes(const Message& message, const std::optional<Message>& decoded) {
+    if (!decoded) return "decode rejected the encoded message\n";
+    const Differences<S> changed(message, *decoded);
+    if (changed.text().empty()) return {};
+    return "these fields changed: " + changed.text() + ". The decoded message is:\n    " +
+           show_message<S>(*decoded) + '\n' + changed.details();
+}
+
 }  // namespace detail
 
 /// Checks the subject's `encode` and `decode`. Each message must survive the round trip, and
@@ -73,7 +83,6 @@ Check check_serialization(ContractSettings settings = {}) {
     Random random(settings.seed);
     std::uint64_t number = 0;
     std::uint64_t damaged = 0;
-    std::string change;
     for (std::uint64_t round = 0; round < settings.rounds; ++round) {
         for (std::size_t kind = 0; kind < detail::message_kinds; ++kind) {
             Message message = detail::draw_message<S>(random, kind, number);
@@ -83,16 +92,11 @@ Check check_serialization(ContractSettings settings = {}) {
                 text = detail::SubjectTraits<S>::encode(message);
                 decoded = detail::decode_exactly<S>(text);
             });
-            std::string what = error     ? *error
-                               : decoded ? detail::difference<S>(message, *decoded)
-                                         : "decode rejected the encoded message";
-            if (!error && decoded && !what.empty())
-                what = "these fields changed: " + what + ". The decoded message is:\n    " +
-                       detail::show_message<S>(*decoded);
+            const std::string what =
+                error ? *error + '\n' : detail::round_trip_changes<S>(message, decoded);
             if (!what.empty())
                 return {false, "A message does not survive encode and decode:\n    " +
-                                   detail::show_message<S>(message) + "\n" + what + "\n"};
-            if (change.empty()) change = detail::changed_transition_in<S>(message, *decoded);
+                                   detail::show_message<S>(message) + "\n" + what};
             for (int i = 0; i < 10; ++i) {
                 std::string damaged_text = detail::damage(text, random);
                 ++damaged;
@@ -111,12 +115,9 @@ Check check_serialization(ContractSettings settings = {}) {
             }
         }
     }
-    Check check =
-        detail::passed_check("check_serialization", settings.rounds > 0,
-                             std::to_string(settings.rounds) + " messages of each kind, " +
-                                 std::to_string(damaged) + " corrupted inputs");
-    detail::warn_of_lost_field(check, change);
-    return check;
+    return detail::verdict_of("check_serialization", settings.rounds > 0,
+                              std::to_string(settings.rounds) + " messages of each kind, " +
+                                  std::to_string(damaged) + " corrupted inputs");
 }
 
 }  // namespace little_raft::testing

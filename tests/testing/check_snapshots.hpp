@@ -8,8 +8,11 @@
 
 #include "buffered_machine.hpp"
 #include "contract_basics.hpp"
+#include "growth.hpp"
 #include "little_raft.hpp"
+#include "machine_comparison.hpp"
 #include "random.hpp"
+#include "replay_probe.hpp"
 #include "streams.hpp"
 
 namespace little_raft::testing {
@@ -25,25 +28,20 @@ struct SnapshotStep {
     T transition;
 };
 
-/// Compares machines. If they differ and their printed states show it, it keeps both for a report.
-struct StateComparison {
-    std::string states;
-
-    template <class S>
-    bool differ(const typename S::Machine& actual, const typename S::Machine& expected) {
-        if (SubjectTraits<S>::equal(actual, expected)) return false;
-        const std::string is = state_text<S>(actual), should_be = state_text<S>(expected);
-        if (is != should_be)
-            states = "Actual state:   " + is + "\nExpected state: " + should_be + '\n';
-        return true;
-    }
-};
+template <class T>
+std::vector<T> transitions_of(const std::vector<SnapshotStep<T>>& steps,
+                              std::optional<typename SnapshotStep<T>::Part> part = std::nullopt) {
+    std::vector<T> transitions;
+    for (const SnapshotStep<T>& step : steps)
+        if (!part || step.part == *part) transitions.push_back(step.transition);
+    return transitions;
+}
 
 /// What is wrong with snapshots in the background when other things overtake them; empty: nothing.
 /// `right` is a snapshot of the transitions `before`, and `lost` says how another differs from it.
 template <class S>
 std::string background_fault(auto feed, auto lost, const typename SubjectTraits<S>::Given& right,
-                             LogPosition older, StateComparison& comparison) {
+                             LogPosition older, MachineComparison& comparison) {
     using Traits = SubjectTraits<S>;
     using Step = SnapshotStep<typename Traits::T>;
     auto control = new_machine<S>();
@@ -92,7 +90,7 @@ std::string background_fault(auto feed, auto lost, const typename SubjectTraits<
 /// What is wrong with the machine's snapshots in this case; empty: nothing.
 template <class S>
 std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
-                           std::uint64_t chunk, StateComparison& comparison) {
+                           std::uint64_t chunk, MachineComparison& comparison) {
     using Traits = SubjectTraits<S>;
     using T = typename Traits::T;
     using Step = SnapshotStep<T>;
@@ -104,9 +102,12 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
     const LogPosition older{Term{1}, Index{room + 2}}, at{Term{3}, Index{room + 7}};
     auto feed = [&](auto& machine, typename Step::Part part) {
         auto [term, index] = part == Step::after ? at : LogPosition{Term{1}, {}};
+        std::vector<ApplyResult> results;
         for (const Step& step : steps) {
-            if (step.part == part) apply_as_follower<S>(machine, step.transition, {term, ++index});
+            if (step.part == part)
+                results.push_back(apply_as_follower<S>(machine, step.transition, {term, ++index}));
         }
+        return results;
     };
     auto control = new_machine<S>();
     auto machine = new_machine<S>();
@@ -134,7 +135,7 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
         return "get_snapshot after create_snapshot " + what;
     if (std::string what = lost(machine->get_snapshot()); !what.empty())
         return "a second call of get_snapshot " + what;
-    feed(*machine, Step::after);
+    const std::vector<ApplyResult> results = feed(*machine, Step::after);
     if (std::string what = lost(machine->get_snapshot()); !what.empty())
         return "get_snapshot after more transitions " + what;
 
@@ -177,14 +178,18 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
         if (std::string what = lost(target.machine->get_snapshot()); !what.empty())
             return std::string("get_snapshot after set_snapshot on ") + target.name + " " + what;
     }
-    feed(*control, Step::after);
-    if (comparison.differ<S>(*machine, *control))
+    const std::vector<T> later = detail::transitions_of(steps, Step::after);
+    const std::vector<ApplyResult> expected = feed(*control, Step::after);
+    if (comparison.differ<S>(*machine, *control) ||
+        comparison.results_differ<S>(later, results, expected))
         return "create_snapshot changes the effect of later transitions";
     for (auto* restored : {fresh.get(), occupied.get(), with_older.get()}) {
-        feed(*restored, Step::after);
-        if (comparison.differ<S>(*restored, *control))
+        const std::vector<ApplyResult> actual = feed(*restored, Step::after);
+        if (comparison.differ<S>(*restored, *control) ||
+            comparison.results_differ<S>(later, actual, expected))
             return "a restored state machine diverges when it applies later transitions, so the "
-                   "snapshot is missing part of the state";
+                   "snapshot is missing something that they depend on, such as a member or the "
+                   "iteration order of a hash table";
     }
     if constexpr (Traits::background)
         return background_fault<S>(feed, lost, arrived, older, comparison);
@@ -194,11 +199,10 @@ std::string snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits
 /// What is wrong with the way of a streamed snapshot to another machine; empty: nothing.
 template <class S>
 std::string stream_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
-                         std::uint64_t chunk, StateComparison& comparison) {
+                         std::uint64_t chunk, MachineComparison& comparison) {
     using Traits = SubjectTraits<S>;
     if (typename Traits::D{}.get_raft_size() != 0) return "SnapshotData{} is not empty";
-    std::vector<typename Traits::T> transitions;
-    for (const auto& step : steps) transitions.push_back(step.transition);
+    const std::vector<typename Traits::T> transitions = detail::transitions_of(steps);
     const auto control = machine_after<S>(transitions);
     const auto sender = machine_after<S>(transitions);
     const auto receiver = new_machine<S>();
@@ -232,7 +236,7 @@ std::string stream_fault(const std::vector<SnapshotStep<typename SubjectTraits<S
 /// The same for machines of every kind.
 template <class S>
 std::string any_snapshot_fault(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps,
-                               std::uint64_t chunk, StateComparison& comparison) {
+                               std::uint64_t chunk, MachineComparison& comparison) {
     if constexpr (SubjectTraits<S>::streams)
         if (std::string what = stream_fault<S>(steps, chunk, comparison); !what.empty())
             return what;
@@ -250,6 +254,59 @@ std::string show_steps(const std::vector<SnapshotStep<typename SubjectTraits<S>:
     return steps.empty() ? "    (none)\n" : text;
 }
 
+/// The report of the shortest failing part of `steps`, or an empty string if they pass.
+template <class S>
+std::string snapshot_report(std::vector<SnapshotStep<typename SubjectTraits<S>::T>> steps,
+                            std::uint64_t chunk) {
+    std::string what, lines;
+    const auto fails = [&](const auto& candidate) {
+        MachineComparison comparison;
+        std::string found = any_snapshot_fault<S>(candidate, chunk, comparison);
+        if (found.empty()) return false;
+        what = found;
+        lines = comparison.lines;
+        return true;
+    };
+    if (!fails(steps)) return {};
+    const bool has_repeated = shrink(steps, 3, fails);
+    return "The state machine mishandles snapshots: " + what + ". The transitions:\n" +
+           show_steps<S>(steps) + lines +
+           nondeterminism_line<S>(detail::transitions_of(steps), has_repeated);
+}
+
+struct SnapshotRounds {
+    std::string report;  ///< Empty if all rounds have passed.
+    bool has_tested = false;
+};
+
+/// The last `growth_rounds` of the rounds grow the state before they take the snapshot.
+template <class S>
+SnapshotRounds run_snapshot_rounds(const ContractSettings& settings, std::uint64_t growth_rounds) {
+    using T = typename SubjectTraits<S>::T;
+    using Step = SnapshotStep<T>;
+    Watch watch;
+    Random random(settings.seed);
+    std::uint64_t number = 0;
+    bool has_tested = false;
+    GrowthRuns<S> growth(random, number);
+    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
+        std::vector<T> saved = round + growth_rounds < settings.rounds
+                                   ? std::vector<T>()
+                                   : growth.next(settings.length);
+        std::vector<Step> steps;
+        for (const T& transition : saved) steps.push_back({Step::before, transition});
+        for (std::uint64_t left = random.below(settings.length + 1); left > 0; --left) {
+            auto part = static_cast<typename Step::Part>(random.below(3));
+            steps.push_back({part, draw_after<S>(saved, random, ++number)});
+            if (part == Step::before) saved.push_back(steps.back().transition);
+        }
+        if (std::string report = snapshot_report<S>(steps, 1 + random.below(20)); !report.empty())
+            return {report, true};
+        has_tested = has_tested || changes_new_machine<S>(saved);
+    }
+    return {{}, has_tested};
+}
+
 }  // namespace detail
 
 /// Checks that a snapshot holds the whole state, that set_snapshot replaces the old state, and that
@@ -257,41 +314,14 @@ std::string show_steps(const std::vector<SnapshotStep<typename SubjectTraits<S>:
 template <class S>
 Check check_snapshots(ContractSettings settings = {}) {
     using Traits = detail::SubjectTraits<S>;
-    using SnapshotStep = detail::SnapshotStep<typename Traits::T>;
     Traits::check();
     static_assert(Traits::snapshotting,
                   "little_raft: check_snapshots requires a state machine that takes snapshots");
-    detail::Watch watch;
-    Random random(settings.seed);
-    std::uint64_t number = 0;
-    bool has_tested = false;
-    for (std::uint64_t round = 0; round < settings.rounds; ++round) {
-        std::vector<SnapshotStep> steps;
-        std::vector<typename Traits::T> saved;
-        for (std::uint64_t left = random.below(settings.length + 1); left > 0; --left) {
-            auto part = static_cast<typename SnapshotStep::Part>(random.below(3));
-            steps.push_back({part, detail::draw_after<S>(saved, random, ++number)});
-            if (part == SnapshotStep::before) saved.push_back(steps.back().transition);
-        }
-        std::uint64_t chunk = 1 + random.below(20);
-        detail::StateComparison comparison;
-        std::string what = detail::any_snapshot_fault<S>(steps, chunk, comparison);
-        has_tested = has_tested || detail::changes_new_machine<S>(saved);
-        if (what.empty()) continue;
-        detail::shrink(steps, 3, [&](const std::vector<SnapshotStep>& candidate) {
-            detail::StateComparison compared;
-            std::string found = detail::any_snapshot_fault<S>(candidate, chunk, compared);
-            if (found.empty()) return false;
-            what = found;
-            comparison = compared;
-            return true;
-        });
-        return {false, "The state machine mishandles snapshots: " + what + ". " +
-                           detail::clock_hint + " The transitions:\n" +
-                           detail::show_steps<S>(steps) + comparison.states};
-    }
-    return detail::passed_check("check_snapshots", has_tested,
-                                std::to_string(settings.rounds) + " snapshots");
+    const auto [report, has_tested] =
+        detail::run_snapshot_rounds<S>(settings, detail::growth_rounds_of(settings.rounds));
+    if (!report.empty()) return {false, report};
+    return detail::verdict_of("check_snapshots", has_tested,
+                              std::to_string(settings.rounds) + " snapshots");
 }
 
 }  // namespace little_raft::testing

@@ -17,6 +17,7 @@
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "warning.hpp"
 #include "watch.hpp"
 
 namespace little_raft::testing {
@@ -229,8 +230,6 @@ class StorageTrial {
     const std::string& trace() const { return trace_; }
     std::uint64_t crashes() const { return crashes_; }
     std::uint64_t damaged() const { return damaged_; }
-    /// A transition that was loaded with a changed field, but with the same effect.
-    const std::string& change() const { return change_; }
     /// Describes an overwrite of a file in which the medium could not simulate a crash.
     const std::string& overwrite() const { return overwrite_; }
 
@@ -262,8 +261,6 @@ class StorageTrial {
         if (!loaded.state) return "it could not be opened: " + loaded.refusal + "\n";
         for (const State& state : legal) {
             if (!same_stored<S>(*loaded.state, state)) continue;
-            if (change_.empty())
-                change_ = changed_transition<S>(state.entries, loaded.state->entries);
             return saves_snapshots ? compare_snapshot(*loaded.state, legal) : "";
         }
         std::string text = "it loaded\n" + show_stored<S>(*loaded.state) +
@@ -271,6 +268,9 @@ class StorageTrial {
         if (legal.size() > 1)
             text += "which is the state at the last sync, or any later state up to\n" +
                     show_stored<S>(legal.back());
+        if (loaded.state->last_included == legal.back().last_included)
+            text += difference_line(within(
+                "log", detail::first_difference(loaded.state->entries, legal.back().entries)));
         const std::string change =
             changed_transition<S>(legal.back().entries, loaded.state->entries);
         return change.empty() ? text : text + "In that log, " + change + '\n';
@@ -510,7 +510,6 @@ class StorageTrial {
     std::uint64_t crashes_ = 0;
     std::uint64_t damaged_ = 0;
     std::string trace_;
-    std::string change_;
     std::string overwrite_;
 };
 
@@ -537,10 +536,9 @@ Check check_storage_in(Medium& medium, ContractSettings settings) {
         return {false, "The storage violates its contract: " + (least.empty() ? fault : least) +
                            "The calls so far:\n" + trial.trace()};
     }
-    Check check = passed_check("check_storage", trial.crashes() > 0,
-                               std::to_string(trial.crashes()) + " crashes, " +
-                                   std::to_string(trial.damaged()) + " corrupted files");
-    warn_of_lost_field(check, trial.change());
+    Check check = verdict_of("check_storage", trial.crashes() > 0,
+                             std::to_string(trial.crashes()) + " crashes, " +
+                                 std::to_string(trial.damaged()) + " corrupted files");
     if (!trial.overwrite().empty())
         add_warning(check.text,
                     trial.overwrite() +

@@ -3,25 +3,22 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
-#include <memory>
-#include <utility>
-#include <vector>
+#include <cstdint>
 
+#include "replay_probe.hpp"
 #include "simulator.hpp"
 
 namespace little_raft::testing::detail {
 
-/// Keeps a committed log and the state that it produced, to apply the log again later.
+/// Keeps a committed log and what it produced, to apply the log again later.
 class ClockProbe {
  public:
     /// Keeps the log of this run, if it is the longest so far. The probe ignores all further runs
     /// once it has a long log, because time must pass before the comparison.
     template <class S>
     void offer(const Simulator<S>& simulator) {
-        using Traits = SubjectTraits<S>;
         if (length_ >= length_wanted || ++offers_ > offers_max) return;
-        std::vector<std::pair<typename Traits::T, LogPosition>> log;
+        PositionedLog<S> log;
         const Ghost& ghost = simulator.ghost();
         for (Index index{1}; index.value <= ghost.committed().size(); ++index) {
             const std::uint64_t number = ghost.committed_at(index).mark.number;
@@ -30,21 +27,10 @@ class ClockProbe {
         }
         if (log.size() <= length_) return;
         length_ = log.size();
-        const auto apply_log = [log] {
-            std::shared_ptr<typename Traits::M> machine(new typename Traits::M(Traits::machine()));
-            for (const auto& [transition, position] : log)
-                Traits::apply(*machine, transition, position);
-            Traits::await_state(*machine);
-            return machine;
-        };
-        differs_ = [apply_log, earlier = apply_log()] {
-            // A state with a NaN differs even from itself.
-            return Traits::equal(*earlier, *earlier) && !Traits::equal(*earlier, *apply_log());
-        };
+        replay_.keep<S>(log);
     }
 
-    /// Whether the saved log now produces a different state than when it was offered.
-    bool differs_now() const { return differs_ && differs_(); }
+    const ReplayProbe& replay() const { return replay_; }
 
  private:
     static constexpr std::size_t length_wanted = 30;
@@ -52,7 +38,7 @@ class ClockProbe {
 
     std::size_t length_ = 0;
     std::size_t offers_ = 0;
-    std::function<bool()> differs_;
+    ReplayProbe replay_;
 };
 
 }  // namespace little_raft::testing::detail

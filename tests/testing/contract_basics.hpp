@@ -18,9 +18,9 @@
 #include "likeness.hpp"
 #include "list_shrinker.hpp"
 #include "little_raft.hpp"
+#include "machine_comparison.hpp"
 #include "members.hpp"
 #include "subject.hpp"
-#include "warning.hpp"
 
 namespace little_raft {
 template <class T>
@@ -44,14 +44,12 @@ struct ContractSettings {
 
 namespace detail {
 
-/// The result of a check that found no mistake.
-inline Check passed_check(const std::string& name, bool has_tested, std::string text) {
-    if (!has_tested)
-        add_warning(text,
-                    name +
-                        " has tested nothing. Either the rounds or length setting is too small, or "
-                        "no transition changes the state that the subject compares.");
-    return {true, std::move(text)};
+/// The result of a check that found no mistake. It fails if it has tested nothing.
+inline Check verdict_of(const std::string& name, bool has_tested, std::string text) {
+    if (has_tested) return {true, std::move(text)};
+    return {false, name +
+                       " has tested nothing. Either the rounds or length setting is too small, or "
+                       "no transition changes the state that the subject compares."};
 }
 
 /// What a user's function threw, in words; nothing if it returned.
@@ -72,16 +70,18 @@ std::optional<std::string> thrown_by(F&& function) {
 }
 
 /// Leaves out what is not needed for the failure. One that comes and goes is asked for more than
-/// once.
+/// once. Returns whether the failure has repeated.
 template <class X, class Fails>
-void shrink(std::vector<X>& items, int tries, Fails fails) {
+bool shrink(std::vector<X>& items, int tries, Fails fails) {
     auto still = [&](const std::vector<X>& candidate) {
         for (int i = 0; i < tries; ++i) {
             if (fails(candidate)) return true;
         }
         return false;
     };
-    if (still(items)) detail::shrink_list(items, items.size(), still, [] { return true; });
+    if (!still(items)) return false;
+    detail::shrink_list(items, items.size(), still, [] { return true; });
+    return true;
 }
 
 /// On the heap: a machine need be neither copyable nor movable, and each has its own address.
@@ -93,9 +93,11 @@ std::unique_ptr<typename S::Machine> new_machine() {
 
 /// As the library does on a follower.
 template <class S>
-void apply_as_follower(typename S::Machine& machine, const auto& transition, LogPosition at) {
-    SubjectTraits<S>::apply(machine, transition, at);
+ApplyResult apply_as_follower(typename S::Machine& machine, const auto& transition,
+                              LogPosition at) {
+    ApplyResult result = SubjectTraits<S>::apply_for_result(machine, transition, at);
     machine.register_transition_state(transition.get_id(), TransitionState::applied);
+    return result;
 }
 
 /// A new machine that has applied these, at the indexes from 1 on.
@@ -172,16 +174,16 @@ bool same_data(const little_raft::detail::SnapshotDataOf<typename S::Machine>& a
     }
 }
 
-/// Whether two lists of equal length lead through the same states. Many transitions do nothing to a
-/// new machine, so both machines first apply `prepared` other transitions.
+/// Whether two lists of equal length lead through the same states and results. Many transitions do
+/// nothing to a new machine, so both machines first apply `prepared` other transitions.
 template <class S, class T>
 bool same_effects(const std::vector<T>& a, const std::vector<T>& b, std::uint64_t prepared) {
     using Traits = SubjectTraits<S>;
     const auto one = new_machine<S>(), other = new_machine<S>();
     Index index;
     auto apply = [&](const T& to_one, const T& to_other) {
-        Traits::apply(*one, to_one, {Term{1}, ++index});
-        Traits::apply(*other, to_other, {Term{1}, index});
+        const ApplyResult result = Traits::apply_for_result(*one, to_one, {Term{1}, ++index});
+        return result.difference_from(Traits::apply_for_result(*other, to_other, {Term{1}, index}));
     };
     Random random(a.size());
     for (std::uint64_t number = 1; number <= prepared; ++number) {
@@ -191,24 +193,24 @@ bool same_effects(const std::vector<T>& a, const std::vector<T>& b, std::uint64_
         if (std::none_of(a.begin(), a.end(), has_its_id)) apply(drawn, drawn);
     }
     for (std::size_t i = 0; i < a.size(); ++i) {
-        apply(a[i], b[i]);
-        if (!Traits::equal(*one, *other)) return false;
+        if (apply(a[i], b[i]) || !Traits::equal(*one, *other)) return false;
     }
     return true;
 }
 
-/// Without an operator==, a field counts only if it has an effect. An encoding may omit other
-/// fields on purpose, such as the client's connection.
+/// Every field that the kit can see counts, even if an operator== ignores it or the generated
+/// values give it no effect. Without an operator==, the other fields count by their effect.
 template <class S, class T>
 bool same_transitions(const std::vector<T>& a, const std::vector<T>& b) {
     if constexpr (std::equality_comparable<T>) {
-        return a == b;
+        return a == b && detail::likeness_of(a, b) != Likeness::different;
     } else {
         constexpr std::uint64_t prepared = 16;
         auto same_id = [](const T& one, const T& other) { return one.get_id() == other.get_id(); };
         if (!std::equal(a.begin(), a.end(), b.begin(), b.end(), same_id)) return false;
-        return detail::likeness_of(a, b) == Likeness::same ||
-               (same_effects<S>(a, b, 0) && same_effects<S>(a, b, prepared));
+        const Likeness likeness = detail::likeness_of(a, b);
+        if (likeness != Likeness::unknown) return likeness == Likeness::same;
+        return same_effects<S>(a, b, 0) && same_effects<S>(a, b, prepared);
     }
 }
 
@@ -245,29 +247,11 @@ std::string changed_transition(const std::vector<typename SubjectTraits<S>::LogE
         if (!one || !other || !(one->get_id() == other->get_id())) continue;
         if (detail::likeness_of(*one, *other) == Likeness::different)
             return "a field of a transition is lost: " + SubjectTraits<S>::show(*one) + " became " +
-                   SubjectTraits<S>::show(*other) + '.';
+                   SubjectTraits<S>::show(*other) +
+                   ". If that field is deliberately not replicated, let the generator leave it at "
+                   "its default value.";
     }
     return {};
-}
-
-inline void warn_of_lost_field(Check& check, const std::string& change) {
-    if (change.empty()) return;
-    add_warning(check.text,
-                change + " That is correct only if apply_transition ignores the field.");
-}
-
-/// Returns an empty text if the subject cannot print states. Printing must not stop a subject from
-/// compiling, so it avoids templates that may have been written for other types: the braces exclude
-/// a generic `show`, and `is_unasked` excludes a generic operator<<.
-template <class S>
-std::string state_text([[maybe_unused]] const typename S::Machine& machine) {
-    if constexpr (SubjectTraits<S>::shows_machine && requires { S::show({machine}); }) {
-        return S::show(machine);
-    } else if constexpr (SubjectTraits<S>::has_state) {
-        return detail::printed</*is_unasked=*/true>(S::state(machine));
-    } else {
-        return {};
-    }
 }
 
 inline std::string show_config(const Noop&) { return "no-op"; }

@@ -1,4 +1,4 @@
-// Finds the likely cause of a wrong state by experimenting on fresh state machines.
+// Finds the likely cause of a wrong state or result by experimenting on fresh state machines.
 #pragma once
 
 #include <memory>
@@ -8,6 +8,7 @@
 
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "replay_probe.hpp"
 #include "subject.hpp"
 
 namespace little_raft::testing::detail {
@@ -17,7 +18,9 @@ struct SimulationState;
 
 inline constexpr const char* wrong_state =
     "the state machine's state differs from the result of applying its log";
-inline constexpr const char* not_deterministic = "apply_transition is not deterministic.";
+inline constexpr const char* wrong_result =
+    "apply_transition returned a different result than on a state machine that applied the same "
+    "log";
 
 /// Examines the machine of a replica that has applied the committed log up to `applied`.
 template <class S>
@@ -40,16 +43,20 @@ class Diagnosis {
     std::string likely_cause(const std::optional<Saved>& restored) const {
         if (const auto machine = correct_machine(); !Traits::equal(*machine, *machine)) {
             return "the state is not equal to itself. Look for a NaN, which never compares equal, "
-                   "or for a mistake in the comparison. " +
-                   std::string(clock_hint);
+                   "or for a mistake in the comparison.";
         }
-        if (!is_deterministic()) {
-            return std::string(not_deterministic) +
-                   " Fresh state machines reach different states from the same transitions. Look "
-                   "for a clock, a random number, an address, a global variable or an "
-                   "uninitialized member.";
-        }
-        return deterministic_cause(restored) + ' ' + clock_hint;
+        return is_deterministic() ? deterministic_cause(restored) : not_deterministic;
+    }
+
+    /// The same for a wrong result of a state machine whose state appears to be correct.
+    std::string likely_cause_of_result(const std::optional<Saved>& restored) const {
+        if (!is_deterministic()) return not_deterministic;
+        if (restored)
+            return "the result depends on something that the snapshot does not restore and the "
+                   "subject does not compare, such as a member or the iteration order of a hash "
+                   "table.";
+        return "the result depends on more than the applied transitions. Check whether another "
+               "call, such as register_transition_state or create_snapshot, influences it.";
     }
 
  private:
@@ -87,11 +94,15 @@ class Diagnosis {
     }
 
     bool is_deterministic() const {
-        constexpr int attempts = 20;
-        const std::unique_ptr<M> first = correct_machine();
-        for (int attempt = 0; attempt < attempts; ++attempt)
-            if (!Traits::equal(*first, *correct_machine())) return false;
-        return true;
+        PositionedLog<S> log;
+        for (Index index{1}; index <= applied_; ++index) {
+            const std::uint64_t number = s_.ghost.committed_at(index).mark.number;
+            if (!is_hidden(number))
+                log.emplace_back(s_.clients.transition(number), s_.ghost.position_of(index));
+        }
+        ReplayProbe probe;
+        probe.keep<S>(log);
+        return !probe.differs_sometimes();
     }
 
     bool restores_new_machine(const Saved& snapshot) const requires Traits::snapshotting {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <type_traits>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "contract_basics.hpp"
+#include "first_difference.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
 #include "streams.hpp"
@@ -155,75 +157,76 @@ class Differences {
                 const typename SubjectTraits<S>::Message& b) {
         field("the message type", a.body.index() == b.body.index());
         if (!text_.empty()) return;
-        field("from", a.from == b.from);
-        field("to", a.to == b.to);
-        field("term", a.term == b.term);
+        field("from", a.from, b.from);
+        field("to", a.to, b.to);
+        field("term", a.term, b.term);
         std::visit([&](const auto& x) { body(x, std::get<std::decay_t<decltype(x)>>(b.body)); },
                    a.body);
     }
     const std::string& text() const { return text_; }
+    /// Lines that show the first part that differs, as far as the kit can see it.
+    std::string details() const { return difference_line(first_) + lost_field_; }
 
  private:
     void field(const char* name, bool equal) {
         if (!equal) text_ += (text_.empty() ? "" : ", ") + std::string(name);
     }
+    template <class Value>
+    void field(const char* name, const Value& a, const Value& b) {
+        field(name, a, b, a == b);
+    }
+    template <class Value>
+    void field(const char* name, const Value& a, const Value& b, bool equal) {
+        if (!equal && !first_) first_ = within(name, detail::first_difference(b, a));
+        field(name, equal);
+    }
     void body(const RequestVote& a, const RequestVote& b) {
-        field("pre_vote", a.pre_vote == b.pre_vote);
-        field("last_log_index", a.last_log.index == b.last_log.index);
-        field("last_log_term", a.last_log.term == b.last_log.term);
-        field("transfer", a.transfer == b.transfer);
+        field("pre_vote", a.pre_vote, b.pre_vote);
+        field("last_log_index", a.last_log.index, b.last_log.index);
+        field("last_log_term", a.last_log.term, b.last_log.term);
+        field("transfer", a.transfer, b.transfer);
     }
     void body(const RequestVoteResponse& a, const RequestVoteResponse& b) {
-        field("pre_vote", a.pre_vote == b.pre_vote);
-        field("vote_granted", a.vote_granted == b.vote_granted);
+        field("pre_vote", a.pre_vote, b.pre_vote);
+        field("vote_granted", a.vote_granted, b.vote_granted);
     }
     template <class T, class Config>
     void body(const AppendEntries<T, Config>& a, const AppendEntries<T, Config>& b) {
-        field("prev_log_index", a.prev_log.index == b.prev_log.index);
-        field("prev_log_term", a.prev_log.term == b.prev_log.term);
-        field("leader_commit", a.leader_commit == b.leader_commit);
-        field("entries", same_entries<S>(a.entries, b.entries));
-        field("sent", a.sent == b.sent);
-        field("read", a.read == b.read);
+        field("prev_log_index", a.prev_log.index, b.prev_log.index);
+        field("prev_log_term", a.prev_log.term, b.prev_log.term);
+        field("leader_commit", a.leader_commit, b.leader_commit);
+        const bool are_same = same_entries<S>(a.entries, b.entries);
+        field("entries", a.entries, b.entries, are_same);
+        const std::string change = are_same ? "" : changed_transition<S>(a.entries, b.entries);
+        if (!change.empty()) lost_field_ = "In the entries, " + change + '\n';
+        field("sent", a.sent, b.sent);
+        field("read", a.read, b.read);
     }
     void body(const AppendEntriesResponse& a, const AppendEntriesResponse& b) {
-        field("success", a.success == b.success);
-        field("match_index", a.match_index == b.match_index);
-        field("hint.index", a.hint.index == b.hint.index);
-        field("hint.term", a.hint.term == b.hint.term);
-        field("snapshot_offset", a.snapshot_offset == b.snapshot_offset);
-        field("heard", a.heard == b.heard);
-        field("read", a.read == b.read);
+        field("success", a.success, b.success);
+        field("match_index", a.match_index, b.match_index);
+        field("hint.index", a.hint.index, b.hint.index);
+        field("hint.term", a.hint.term, b.hint.term);
+        field("snapshot_offset", a.snapshot_offset, b.snapshot_offset);
+        field("heard", a.heard, b.heard);
+        field("read", a.read, b.read);
     }
     void body(const TimeoutNow&, const TimeoutNow&) {}
     template <class D, class Config>
     void body(const InstallSnapshot<D, Config>& a, const InstallSnapshot<D, Config>& b) {
-        field("last_included.index", a.last_included.index == b.last_included.index);
-        field("last_included.term", a.last_included.term == b.last_included.term);
-        field("offset", a.offset == b.offset);
-        field("data", same_data<S>(a.data, b.data));
-        field("done", a.done == b.done);
-        field("sent", a.sent == b.sent);
-        field("membership", same(a.membership, b.membership));
+        field("last_included.index", a.last_included.index, b.last_included.index);
+        field("last_included.term", a.last_included.term, b.last_included.term);
+        field("offset", a.offset, b.offset);
+        field("data", a.data, b.data, same_data<S>(a.data, b.data));
+        field("done", a.done, b.done);
+        field("sent", a.sent, b.sent);
+        field("membership", a.membership, b.membership, same(a.membership, b.membership));
     }
 
     std::string text_;
+    std::optional<ValueDifference> first_;
+    std::string lost_field_;
 };
-
-template <class S>
-std::string difference(const typename SubjectTraits<S>::Message& a,
-                       const typename SubjectTraits<S>::Message& b) {
-    return Differences<S>(a, b).text();
-}
-
-template <class S>
-std::string changed_transition_in(const typename SubjectTraits<S>::Message& before,
-                                  const typename SubjectTraits<S>::Message& after) {
-    using Append = AppendEntries<typename SubjectTraits<S>::T, typename SubjectTraits<S>::Config>;
-    const auto* one = std::get_if<Append>(&before.body);
-    const auto* other = std::get_if<Append>(&after.body);
-    return one && other ? changed_transition<S>(one->entries, other->entries) : "";
-}
 
 inline Duration::rep show_time(Time time) { return time.time_since_epoch().count(); }
 

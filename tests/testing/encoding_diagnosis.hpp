@@ -14,13 +14,12 @@ namespace little_raft::testing::detail {
 template <class S>
 std::string round_trip_loss(const typename SubjectTraits<S>::Message& message) {
     const auto decoded = SubjectTraits<S>::decode(SubjectTraits<S>::encode(message));
-    if (!decoded) return "decode rejects " + show_message<S>(message);
-    std::string lost = difference<S>(message, *decoded);
-    if (lost.empty() && !changed_transition_in<S>(message, *decoded).empty()) lost = "entries";
-    if (lost.empty()) return {};
-    return "These fields change in a round trip: " + lost +
+    if (!decoded) return "decode rejects " + show_message<S>(message) + '\n';
+    const Differences<S> lost(message, *decoded);
+    if (lost.text().empty()) return {};
+    return "These fields change in a round trip: " + lost.text() +
            ".\n    sent:    " + show_message<S>(message) +
-           "\n    decoded: " + show_message<S>(*decoded);
+           "\n    decoded: " + show_message<S>(*decoded) + '\n' + lost.details();
 }
 
 /// Reruns a failed schedule with encode and decode bypassed. The encoding is blamed if that run
@@ -38,7 +37,7 @@ std::string encoding_cause(const Configuration& configuration, const Schedule& s
         if (const std::string loss = round_trip_loss<S>(message); !loss.empty())
             return "Likely cause: the encoding, because the invariant holds when encode and decode "
                    "are bypassed. " +
-                   loss + '\n';
+                   loss;
     }
     return {};
 }

@@ -15,6 +15,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,7 +35,6 @@
 #include "subject.hpp"
 #include "swarm.hpp"
 #include "threads.hpp"
-#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -96,7 +96,9 @@ struct Bounds {
 
 /// The result of Explorer::run.
 struct Exploration {
-    bool complete = false;     ///< All states within the bounds were walked, and no law broke.
+    /// All states within the bounds were walked, and no law broke. It is false if the bounds allow
+    /// transitions but are too tight for any to be applied, because the search then tests nothing.
+    bool complete = false;
     std::uint64_t states = 0;  ///< The number of distinct states that were visited.
     /// The number of visited states for which no otherwise equal state has more messages in flight.
     std::uint64_t maximal = 0;
@@ -178,8 +180,12 @@ class Explorer {
     template <class Tell>
     Exploration run(Tell tell, std::uint64_t threads = 1) {
         Exploration found = Walk{*this, false, bounds_.states_max}.run(tell, threads);
-        if (!found.failure && bounds_.transitions > 0 && found.coverage[Event::apply] == 0)
-            detail::print_warning("the search applied no transition. Increase its bounds.");
+        const bool wants_transitions = bounds_.transitions > 0 && bounds_.harvest_steps == 0;
+        if (!found.failure && wants_transitions && found.coverage[Event::apply] == 0) {
+            found.complete = false;
+            std::fputs("little_raft: The search applied no transition. Increase its bounds.\n",
+                       stderr);
+        }
         if (!found.failure) return found;
         // The first path found is seldom the shortest; by the length of the way, it is.
         Exploration nearest = Walk{*this, true, search_max}.run([](const Exploration&) {}, 1);

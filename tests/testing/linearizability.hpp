@@ -42,7 +42,6 @@
 #include <vector>
 
 #include "printed.hpp"
-#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -64,7 +63,7 @@ struct Operation {
 enum class Verdict {
     linearizable,      ///< An order of the operations explains all answers.
     not_linearizable,  ///< No order explains all answers.
-    undecided,         ///< The search has reached its limit.
+    undecided,         ///< The search has reached its limit, or no operation has an answer.
 };
 
 /// The result of check_linearizability.
@@ -554,8 +553,7 @@ Linearizability check_linearizability(const std::vector<Operation<Model>>& histo
     if (result.verdict == Verdict::linearizable) result.text = "linearizable";
     auto is_answered = [](const Operation<Model>& call) { return call.answered.has_value(); };
     if (std::none_of(history.begin(), history.end(), is_answered))
-        detail::add_warning(result.text,
-                            "the history has no answered operation, so nothing was tested.");
+        return {Verdict::undecided, "the history has no answered operation, so nothing was tested"};
     return result;
 }
 

@@ -6,16 +6,19 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "apply_result.hpp"
 #include "diagnosis.hpp"
 #include "history.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
+#include "machine_comparison.hpp"
 #include "step_recorder.hpp"
 #include "subject.hpp"
 
@@ -65,6 +68,7 @@ class MachineOracle {
                             detail::wrong_state, i);
         }
         if (s.recorder.is_on() && s.failure()) show_states(s, i, index);
+        if constexpr (Traits::compares_results) check_results(s, i, index);
         if constexpr (Traits::observes) check_answers(s, i);
         if constexpr (Traits::has_invariant) {
             std::string broken;
@@ -103,6 +107,11 @@ class MachineOracle {
         }
     }
 
+    /// Replica i has applied a transition. The next check_machine() for it compares the result.
+    void note_result(std::size_t i, std::uint64_t number, ApplyResult result) {
+        unchecked_results_.push_back({i, number, std::move(result)});
+    }
+
     std::vector<std::uint64_t> answered_now;  ///< The transitions that this poll has answered.
 
  private:
@@ -128,15 +137,24 @@ class MachineOracle {
         Shadow(Shadow&&) = default;
     };
 
+    struct ReplicaResult {
+        std::size_t replica = 0;
+        std::uint64_t number = 0;
+        ApplyResult result;
+    };
+
     /// Tells what the machine's state is, what it should be, and why the two may differ.
     void show_states(detail::SimulationState<S>& s, std::size_t i, Index index) {
         const detail::Diagnosis<S> diagnosis(s, index);
         std::string text;
         if constexpr (Traits::shows_machine || Traits::has_state) {
-            text = "State of " + detail::replica_name(i) + ": " +
-                   Traits::show_state(*s.nodes[i].machine.machine) +
-                   "\nExpected state:     " + Traits::show_state(*diagnosis.correct_machine()) +
-                   '\n';
+            const auto& actual = *s.nodes[i].machine.machine;
+            const auto expected = diagnosis.correct_machine();
+            const std::string is = Traits::show_state(actual);
+            const std::string should_be = Traits::show_state(*expected);
+            text = "State of " + detail::replica_name(i) + ": " + abridged(is, printed_state_max) +
+                   "\nExpected state:     " + abridged(should_be, printed_state_max) + '\n' +
+                   state_difference_line<S>(actual, *expected, is, should_be);
         }
         if (s.failure()->detail == detail::wrong_state)
             text += "Likely cause: " + diagnosis.likely_cause(s.nodes[i].machine.restored) + '\n';
@@ -146,12 +164,34 @@ class MachineOracle {
     void apply_to(detail::SimulationState<S>& s, typename Traits::M& machine, Index index) {
         std::uint64_t number = s.ghost.committed_at(index).mark.number;
         if (is_hidden(number)) return;
-        Traits::apply(machine, s.clients.transition(number), s.ghost.position_of(index));
+        if constexpr (Traits::compares_results) {
+            expected_results_.try_emplace(
+                number, Traits::apply_for_result(machine, s.clients.transition(number),
+                                                 s.ghost.position_of(index)));
+        } else {
+            Traits::apply(machine, s.clients.transition(number), s.ghost.position_of(index));
+        }
         if constexpr (Traits::observes) {
             if (expected_.size() <= number) expected_.resize(as_size(number + 1));
             if (!expected_[as_size(number)])
                 expected_[as_size(number)] = S::observe(machine, s.clients.transition(number));
         }
+    }
+
+    void check_results(detail::SimulationState<S>& s, std::size_t i, Index index) {
+        for (const auto& [replica, number, result] : unchecked_results_) {
+            const auto expected = expected_results_.find(number);
+            if (replica != i || expected == expected_results_.end() || s.failure()) continue;
+            const auto difference = result.difference_from(expected->second);
+            s.ghost.require(Law::state_machine_safety, !difference, detail::wrong_result, i);
+            if (!difference || !s.recorder.is_on()) continue;
+            const detail::Diagnosis<S> diagnosis(s, index);
+            s.ghost.explain(result_line(Traits::show(s.clients.transition(number)), *difference) +
+                            "Likely cause: " +
+                            diagnosis.likely_cause_of_result(s.nodes[i].machine.restored) + '\n');
+        }
+        std::erase_if(unchecked_results_,
+                      [i](const ReplicaResult& one) { return one.replica == i; });
     }
 
     void check_answers([[maybe_unused]] detail::SimulationState<S>& s, std::size_t i) {
@@ -193,6 +233,8 @@ class MachineOracle {
     }
 
     std::vector<std::optional<AnswerOf<S>>> expected_;
+    std::map<std::uint64_t, ApplyResult> expected_results_;  // By transition number.
+    std::vector<ReplicaResult> unchecked_results_;
     Model model_;
     std::vector<Shadow> shadows_;
 };

@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <climits>
 #include <cstdint>
-#include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <ostream>
@@ -143,16 +142,6 @@ SimulationResult report_smallest(const RapidcheckSearch& search, const Settings&
 
 template <class S>
 SimulationResult run_rapidcheck(InjectedFaults faults, Settings settings) {
-    SimulationResult clients;
-    try {
-        clients = check_hand_over<S>(settings);
-        if (!clients.passed) return clients;
-    } catch (const rc::GenerationFailure& failure) {
-        SimulationResult result;
-        result.passed = false;
-        result.text = failure.what() + std::string(generator_advice);
-        return result;
-    }
     Watch watch;
     if (settings.title.empty()) settings.title = type_name<S>();
     settings.title += " with " + faults.to_text();
@@ -166,14 +155,12 @@ SimulationResult run_rapidcheck(InjectedFaults faults, Settings settings) {
         result.passed = false;
         result.text = "The case in RC_PARAMS no longer fails. Unset RC_PARAMS.\n";
     } else if (search.schedules == 0) {
-        result.text = "No schedule ran, because RC_PARAMS selects none for this check.\n";
-        // Test frameworks do not print the text of a check that passes.
-        std::fprintf(stderr, "little_raft: %s: %s", settings.title.c_str(), result.text.c_str());
+        result = failed_with(
+            "No schedule ran, so the check has tested nothing. If RC_PARAMS selects a case of "
+            "another check, run only the test that contains that check.\n");
     } else {
-        result.text = summary(search.schedules, search.coverage, search.changes,
-                              SubjectTraits<S>::absent(), settings) +
-                      clients.text;
-        check_early_log(search.probe, result);
+        result =
+            conclude<S>(search.schedules, search.coverage, search.changes, search.probe, settings);
     }
     if (verdict.is<rc::detail::FailureResult>()) {
         result.text += "To run only this case, set RC_PARAMS=\"" +
@@ -195,7 +182,12 @@ SimulationResult check_with_rapidcheck(
     [[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());
     if constexpr (detail::SubjectCheck<S>::passes) {
-        return detail::run_rapidcheck<S>(faults, settings);
+        try {
+            return detail::run_after(detail::check_hand_over<S>(settings),
+                                     [&] { return detail::run_rapidcheck<S>(faults, settings); });
+        } catch (const rc::GenerationFailure& failure) {
+            return detail::failed_with(failure.what() + std::string(detail::generator_advice));
+        }
     } else {
         return {};
     }

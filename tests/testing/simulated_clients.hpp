@@ -90,7 +90,7 @@ class SimulatedClients {
     /// Checks these calls for linearizability, with the state machine itself as the model.
     /// Precondition: MachineModel<S>::is_possible.
     Linearizability explain(const std::vector<ClientCall<S>>& history) const {
-        // Many schedules end without an answer, which deserves no warning.
+        // Many schedules end without an answer, and that is no reason to doubt them.
         auto is_answered = [](const ClientCall<S>& call) { return call.answered.has_value(); };
         if (std::none_of(history.begin(), history.end(), is_answered))
             return {.verdict = Verdict::linearizable, .text = "linearizable"};

@@ -232,7 +232,7 @@ void SimulatedDisk<S>::check_fields(const State& loaded) {
     if constexpr (SubjectTraits<S>::stores) {
         if (shared->failure()) return;
         const std::string change = detail::changed_transition<S>(entries, loaded.entries);
-        if (change.empty() || detail::same_entries<S>(entries, loaded.entries)) return;
+        if (change.empty()) return;
         shared->ghost.fail(Law::nothing_synced_is_lost, "the Storage changed a transition", node);
         shared->ghost.explain("Likely cause: in the storage, " + change + '\n');
     }

@@ -274,7 +274,13 @@ RaftApplyStep SimulatedMachineBase<S>::step(const Transition& transition) {
     if (may_pause && pause_calls == 0 && s.random.one_in(16)) pause_calls = 1 + s.random.below(40);
     held = may_pause && pause_calls > 0 && --pause_calls > 0;
     if (held) return RaftApplyStep::not_now;
-    RaftApplyStep made = Traits::step(*machine, transition, next);
+    RaftApplyStep made = RaftApplyStep::done;
+    if constexpr (Traits::compares_results) {
+        s.oracle.note_result(node, s.clients.number_of(transition.get_id()),
+                             Traits::apply_for_result(*machine, transition, next));
+    } else {
+        made = Traits::step(*machine, transition, next);
+    }
     inside = made == RaftApplyStep::partly && may_pause;
     if (inside) return made;
     if (made != RaftApplyStep::done) Traits::apply(*machine, transition, next);

@@ -17,8 +17,7 @@
 //   clients do. The kit then checks that the machine hands over no transition twice, and that a
 //   waiting client does not influence the state.
 // - `state(machine)`: the replicated state, as a value that the kit compares and prints. It is
-//   ignored if there is a `digest` or an `equal`. In a subject that makes its transitions without
-//   `generator`, it is also ignored if the machine has an `operator==`, even an inherited one.
+//   ignored if there is a `digest` or an `equal`.
 // - `equal(a, b)`: whether two machines are in the same state. Left out, `state` or `operator==`.
 // - `digest(machine)`: a number that differs where the states do; faster than `equal`, and the one
 //   to have where the machine cannot be copied.
@@ -56,6 +55,7 @@
 #include <variant>
 #include <vector>
 
+#include "apply_result.hpp"
 #include "little_raft.hpp"
 #include "printed.hpp"
 #include "random.hpp"
@@ -100,10 +100,6 @@ namespace detail {
 
 template <class S>
 struct GeneratedTransition;
-
-/// For each report of a wrong state. No quick experiment can rule out a coarse clock.
-inline constexpr const char* clock_hint =
-    "A clock in apply_transition, such as time(nullptr), can also cause a wrong state.";
 
 /// What a subject has, told by its members.
 template <class S>
@@ -165,16 +161,17 @@ struct SubjectTraits {
     static constexpr bool equals = requires(const M& machine) {
         { S::equal(machine, machine) } -> std::convertible_to<bool>;
     };
-    /// Beside another way to compare states, a member called `state` may be an unrelated helper.
-    /// It takes precedence over operator== only beside `generator`, which is as new.
+    /// Beside `digest` or `equal`, a member called `state` may be an unrelated helper.
     static constexpr bool has_state = requires(const M& machine, const M& other) {
         requires !digests && !equals;
-        requires !std::equality_comparable<M> || (generates && !draws);
         { S::state(machine) == S::state(other) } -> std::convertible_to<bool>;
     };
     static constexpr bool observes = requires(const M& machine, const T& transition) {
         requires !std::is_void_v<decltype(S::observe(machine, transition))>;
     };
+    using Returned = decltype(std::declval<M&>().apply_transition(std::declval<const T&>()));
+    static constexpr bool compares_results =
+        IsComparableResult<Returned> || std::is_same_v<Returned, ApplyResult>;
     using Message = MessageOf<M, Config>;
     using LogEntry = Entry<T, Config>;
     using Saved = Snapshot<D, Config>;
@@ -226,6 +223,8 @@ struct SubjectTraits {
         add(snapshotting, "snapshots");
         add(members_change, "members_change");
         add(submits, "raft_submit");
+        add(compares_results || !IsResult<Returned>,
+            "a result of apply_transition that can be copied and compared");
         return names;
     }
 
@@ -269,15 +268,20 @@ struct SubjectTraits {
         }
     }
 
-    /// One call, as a replica makes it: a machine that asks for the position is told it.
-    static RaftApplyStep step(M& machine, const T& transition, [[maybe_unused]] LogPosition at) {
+    /// What a replica does before it applies: a machine that asks for the position is told it.
+    static void prepare_step(M& machine, [[maybe_unused]] LogPosition at) {
         await_state(machine);
         if constexpr (keeps_own_state) machine.register_log_position(at);
         if constexpr (hears_positions) machine.register_raft_position(at);
+    }
+
+    /// One call, as a replica makes it.
+    static RaftApplyStep step(M& machine, const T& transition, LogPosition at) {
+        prepare_step(machine, at);
         if constexpr (AppliesInSteps<M>) {
             return machine.apply_transition(transition);
         } else {
-            machine.apply_transition(transition);
+            static_cast<void>(machine.apply_transition(transition));
             return RaftApplyStep::done;
         }
     }
@@ -289,6 +293,17 @@ struct SubjectTraits {
             for (RaftApplyStep made; (made = step(machine, transition, at)) != RaftApplyStep::done;)
                 if (made == RaftApplyStep::not_now) threading::yield();
         });
+    }
+
+    /// Like apply(). The result is empty unless the kit compares this machine's results.
+    static ApplyResult apply_for_result(M& machine, const T& transition, LogPosition at) {
+        if constexpr (compares_results) {
+            prepare_step(machine, at);
+            return ApplyResult::of(machine.apply_transition(transition));
+        } else {
+            apply(machine, transition, at);
+            return {};
+        }
     }
 
     /// Calls create_snapshot, with the membership if the machine keeps it. The machine has its

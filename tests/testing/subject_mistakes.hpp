@@ -51,8 +51,9 @@ constexpr auto mistake_in_transitions() {
 template <class S, class Traits = SubjectTraits<S>>
 constexpr auto mistake_in_states() {
     using M = typename Traits::M;
-    constexpr bool compares =
-        Traits::digests || Traits::equals || Traits::has_state || std::equality_comparable<M>;
+    constexpr bool names_state = requires { &S::state; };
+    constexpr bool compares = Traits::digests || Traits::equals || Traits::has_state ||
+                              (std::equality_comparable<M> && !names_state);
     if constexpr (!Traits::digests && requires { &S::digest; })
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's digest must be declared as static std::uint64_t digest(const Machine&)");
@@ -63,7 +64,8 @@ constexpr auto mistake_in_states() {
     else if constexpr (!compares)
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject needs a public static auto state(const Machine&) whose result has an "
-            "operator==; alternatively, provide equal, digest, or an operator== for the Machine");
+            "operator==; alternatively, replace it with equal, digest, or an operator== for the "
+            "Machine");
     else if constexpr (!Traits::makes && requires { &S::machine; })
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the subject's machine must be declared as static Machine machine()");

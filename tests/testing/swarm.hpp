@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "check_snapshots.hpp"
 #include "clock_probe.hpp"
 #include "committed_machine.hpp"
 #include "encoding_diagnosis.hpp"
@@ -34,7 +35,6 @@
 #include "subject.hpp"
 #include "threads.hpp"
 #include "waiting_clients.hpp"
-#include "warning.hpp"
 #include "watch.hpp"
 
 namespace little_raft::testing {
@@ -628,46 +628,32 @@ SimulationResult reproduce(const Case& shortest, const Case& found, const Failur
     return result;
 }
 
-inline constexpr const char* clock_cause =
-    "Likely cause: apply_transition reads a clock, such as time(nullptr), or a global variable. "
-    "The same transitions produced a different state when they were applied later. Store the time "
-    "in the transition instead.\n";
-
-/// Whether the log of a case produces another state after a second.
+/// Returns a probe with the log of this case.
 template <class S>
-bool differs_a_second_later(const Case& what) {
+ClockProbe probe_of(const Case& what) {
     Simulator<S> simulator(what.configuration, nullptr, what.transitions);
     simulator.run(what.schedule);
     ClockProbe probe;
     probe.offer(simulator);
-    // time() may lag behind the real time by a tick of the kernel.
-    threading::sleep_for(std::chrono::milliseconds(1020));
-    return probe.differs_now();
+    return probe;
 }
 
-/// Reports a failure as reproduce() does, and tests whether a clock has caused a wrong state.
+/// Reports a failure as reproduce() does, and tests whether a clock has caused a wrong state or
+/// result. The probe comes first, so that it notices any tick that makes the case fail again.
 template <class S>
 SimulationResult confirm(const Case& shortest, const Case& found, const Failure& failure,
                          const Settings& settings, std::uint64_t index) {
+    if (failure.detail != wrong_state && failure.detail != wrong_result)
+        return reproduce<S>(shortest, found, failure, settings, index);
+    const ClockProbe probe = probe_of<S>(found);
     SimulationResult result = reproduce<S>(shortest, found, failure, settings, index);
     const bool is_explained = result.text.find(not_deterministic) != std::string::npos;
-    if (failure.detail != wrong_state || is_explained || !differs_a_second_later<S>(found))
-        return result;
+    if (is_explained || !probe.replay().differs_within_a_second()) return result;
     blame(result.text, clock_cause);
     blame(result.record.explanation, clock_cause);
     if (result.failure) blame(result.failure->explanation, clock_cause);
     if (!result.timeline.empty()) std::ofstream(result.timeline) << to_html(result.record);
     return result;
-}
-
-/// Ends a check whose schedules have all passed. It does not wait for a clock to tick.
-inline void check_early_log(const ClockProbe& probe, SimulationResult& result) {
-    if (!probe.differs_now()) return;
-    result.passed = false;
-    result.text =
-        "The log of an early schedule produced a different state when it was applied again at the "
-        "end of the check.\n";
-    result.text += clock_cause;
 }
 
 /// "65 steps to 2.", and what the report shows beyond these steps.
@@ -704,26 +690,63 @@ inline std::string summary(std::uint64_t schedules, const SimulationCoverage& co
         text += " Set LITTLE_RAFT_COUNTERS=1 to see all counters.\n";
     }
     text += changes.report();
-    if (coverage[Event::apply] == 0)
-        add_warning(text,
-                    "the check has tested nothing, because no schedule applied a transition.");
     if (absent.empty()) return text;
     return text + "Not checked, because the subject does not provide them: " + absent + ".\n";
 }
 
+inline SimulationResult failed_with(std::string text) {
+    SimulationResult result;
+    result.passed = false;
+    result.text = std::move(text);
+    return result;
+}
+
 /// The checks that use raft_submit, which come before the schedules.
 template <class S>
-SimulationResult check_hand_over([[maybe_unused]] const Settings& settings) {
-    SimulationResult result;
+Check check_hand_over([[maybe_unused]] const Settings& settings) {
     if constexpr (SubjectTraits<S>::submits) {
         Watch watch;
-        result.text = find_hand_over_fault<S>(settings.seed);
-        result.passed = result.text.empty();
-        if (!result.passed) return result;
-        const Check clients = check_waiting_clients<S>(settings.seed);
-        result.passed = clients.passed;
-        result.text = clients.text;
+        if (std::string fault = find_hand_over_fault<S>(settings.seed); !fault.empty())
+            return {false, std::move(fault)};
+        return check_waiting_clients<S>(settings.seed);
+    } else {
+        return {};
     }
+}
+
+/// Calls `run_schedules` unless the checks that use raft_submit fail. If those only threw an
+/// exception, a schedule gets the chance to explain it, because it can be shrunk and replayed.
+inline SimulationResult run_after(const Check& clients, const auto& run_schedules) {
+    if (!clients.passed && !clients.text.starts_with(client_trial_threw))
+        return failed_with(clients.text);
+    SimulationResult result = run_schedules();
+    return result.passed && !clients.passed ? failed_with(clients.text) : result;
+}
+
+/// Ends a check whose schedules have all passed. It does not wait for a clock to tick.
+template <class S>
+SimulationResult conclude(std::uint64_t schedules, const SimulationCoverage& coverage,
+                          const ChangeCounts& changes, const ClockProbe& probe,
+                          const Settings& settings) {
+    if (!changes.has_change())
+        return failed_with(
+            "The check has tested nothing, because no transition changed the state. Either there "
+            "are too few schedules, or apply_transition does nothing with the generated "
+            "transitions, or the subject cannot tell different states apart.\n");
+    if (probe.replay().differs_now())
+        return failed_with(
+            std::string("The log of an early schedule produced a different state or result when it "
+                        "was applied again at the end of the check.\n") +
+            clock_cause);
+    if constexpr (SubjectTraits<S>::snapshotting) {
+        // The states in a schedule stay small.
+        const std::uint64_t rounds =
+            growth_rounds_of((std::min)(schedules, ContractSettings{}.rounds));
+        const SnapshotRounds grown = run_snapshot_rounds<S>({settings.seed, rounds}, rounds);
+        if (!grown.report.empty()) return failed_with(grown.report);
+    }
+    SimulationResult result;
+    result.text = summary(schedules, coverage, changes, SubjectTraits<S>::absent(), settings);
     return result;
 }
 
@@ -824,9 +847,11 @@ SimulationResult run_blocks(const Settings& settings) {
         told.schedules = result.schedules;
         return told;
     }
-    result.text = detail::summary(result.schedules, result.coverage, changes,
-                                  SubjectTraits<S>::absent(), settings);
-    if (!blocks.empty()) detail::check_early_log(blocks.front().probe, result);
+    SimulationResult end =
+        conclude<S>(result.schedules, result.coverage, changes,
+                    blocks.empty() ? ClockProbe() : blocks.front().probe, settings);
+    result.passed = end.passed;
+    result.text = std::move(end.text);
     if (!settings.wants_all_events || settings.schedules < 1'000) return result;
     for (const std::string& name : result.coverage.missing(impossible_for<S>())) {
         result.passed = false;
@@ -843,11 +868,8 @@ template <class S>
 SimulationResult check([[maybe_unused]] const Settings& settings = Settings::from_environment()) {
     static_assert(detail::SubjectCheck<S>::explain());
     if constexpr (detail::SubjectCheck<S>::passes) {
-        SimulationResult clients = detail::check_hand_over<S>(settings);
-        if (!clients.passed) return clients;
-        SimulationResult result = detail::run_blocks<S>(settings);
-        result.text += clients.text;
-        return result;
+        return detail::run_after(detail::check_hand_over<S>(settings),
+                                 [&] { return detail::run_blocks<S>(settings); });
     } else {
         return {};
     }

@@ -10,7 +10,6 @@
 #include "contract_basics.hpp"
 #include "random.hpp"
 #include "subject.hpp"
-#include "warning.hpp"
 
 namespace little_raft::testing::detail {
 
@@ -34,7 +33,7 @@ class WaitingClientTrial {
             for (const T& transition : taken) end(transition);
         }
         has_compared = has_compared || held_back_ <= 0;
-        differs = !agree();
+        differs = result_differs_ || !agree();
         ++steps;
     }
 
@@ -102,8 +101,14 @@ class WaitingClientTrial {
     void apply(const T& transition) {
         note("apply_transition", transition);
         ++index_;
-        for (auto* machine : {asked_.get(), twin_.get(), control_.get()})
-            apply_as_follower<S>(*machine, transition, {Term{1}, index_});
+        const LogPosition at{Term{1}, index_};
+        const ApplyResult asked = apply_as_follower<S>(*asked_, transition, at);
+        const ApplyResult twin = apply_as_follower<S>(*twin_, transition, at);
+        const ApplyResult control = apply_as_follower<S>(*control_, transition, at);
+        const auto difference = asked.difference_from(twin);
+        if (!difference || twin.difference_from(control)) return;
+        trace += result_line(Traits::show(transition), *difference);
+        result_differs_ = true;
     }
 
     /// The comparison may include the pending list, so that list must be empty. If the two machines
@@ -127,6 +132,7 @@ class WaitingClientTrial {
     std::int64_t held_back_ = 0;
     std::uint64_t number_ = 0;
     Index index_;
+    bool result_differs_ = false;
 };
 
 /// Whether new machines give the same id to different transitions, as a counter does.
@@ -165,7 +171,7 @@ bool difference_repeats(const WaitingClientTrial<S>& first, std::uint64_t seed,
 }
 
 inline constexpr const char* client_changes_state =
-    "A state machine with waiting clients reaches a different state than one without "
+    "A state machine with waiting clients reaches a different state or result than one without "
     "clients.\nLikely cause: raft_submit changes the state, or apply_transition or "
     "register_transition_state changes it differently when a client waits. The client exists on "
     "only one replica, so the replicas would diverge. Also check that the subject compares only "
@@ -174,13 +180,14 @@ inline constexpr const char* client_changes_state =
 template <class S>
 Check run_waiting_client_trials(std::uint64_t seed) {
     constexpr std::uint64_t steps_max = 30;
-    Check check;
     Random random(seed);
     if (repeats_ids_after_restart<S>(random))
-        add_warning(check.text,
-                    "two fresh state machines gave the same id to different transitions. Ids must "
-                    "be unique across replicas and restarts, or a client may receive the result of "
-                    "another transition.");
+        return {
+            false,
+            "Two fresh state machines gave the same id to different transitions. Ids must be "
+            "unique across replicas and restarts, or a client may receive the result of another "
+            "transition. If your application gives each start its own range of ids, do the "
+            "same in the subject's machine().\n"};
     bool has_compared = false;
     // Short trials come first, so a failure needs no shrinking.
     for (std::uint64_t steps = 1; steps <= steps_max; ++steps) {
@@ -189,26 +196,26 @@ Check run_waiting_client_trials(std::uint64_t seed) {
         if (!trial.differs || !difference_repeats(trial, mix(seed, steps), steps)) continue;
         if (SubjectTraits<S>::has_state || !trial.differed_before_outcome)
             return {false, client_changes_state + trial.trace};
-        add_warning(check.text,
-                    "waiting clients were not tested, because raft_submit alone makes two state "
-                    "machines differ. It must not change the replicated state, and the subject "
-                    "should compare only that state.");
-        return check;
+        return {false,
+                "Waiting clients could not be tested, because raft_submit alone makes two state "
+                "machines differ. It must not change the replicated state, and the subject must "
+                "compare only that state.\n"};
     }
-    if (!has_compared)
-        add_warning(check.text,
-                    "waiting clients were not tested, because get_pending_transitions held back or "
-                    "lost what raft_submit added.");
-    return check;
+    if (has_compared) return {};
+    return {false,
+            "Waiting clients could not be tested, because get_pending_transitions held back or "
+            "lost what raft_submit added. If the state machine holds transitions back on purpose, "
+            "let raft_submit release them, or remove raft_submit from the subject.\n"};
 }
 
-/// The text of a passing result contains only warnings. An exception is also reported as a warning,
-/// because the schedules, which can be shrunk and replayed, explain it better.
+inline constexpr const char* client_trial_threw = "The test of waiting clients failed: ";
+
+/// The text of a passing result is empty.
 template <class S>
 Check check_waiting_clients(std::uint64_t seed) {
     Check check;
     if (auto error = thrown_by([&] { check = run_waiting_client_trials<S>(seed); }))
-        add_warning(check.text, "the test of waiting clients ended early: " + *error);
+        return {false, client_trial_threw + *error + '\n'};
     return check;
 }
 
