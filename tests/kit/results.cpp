@@ -39,7 +39,7 @@ struct Order {
     enum { reserve, expire, query } operation = query;
 };
 
-/// It has no operator==, and its last three members differ between correct replicas.
+/// It has no operator==, and only its first member may decide whether two receipts differ.
 struct Receipt {
     int number = 0;
     double average = 0;
@@ -59,9 +59,10 @@ struct Shop {
     Receipt apply_transition(const Order& order) {
         if (mistake == Mistake::ignores_all) return {};
         int number = ++receipts;
-        if (order.operation == Order::reserve) open[next++] = order.customer;
-        has_rehashed = has_rehashed || open.size() > 40;
-        if (order.operation != Order::reserve && !open.empty()) {
+        if (order.operation == Order::reserve) {
+            has_rehashed = has_rehashed || open.size() == 40;
+            open[next++] = order.customer;
+        } else if (!open.empty()) {
             const int first = has_rehashed ? open.rbegin()->first : open.begin()->first;
             if (mistake == Mistake::returns_first_in_table) number = first;
             open.erase(mistake == Mistake::expires_first_in_table ? first : open.begin()->first);

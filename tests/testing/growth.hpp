@@ -74,41 +74,46 @@ class GrowthRuns {
     /// `number` counts the generated transitions of the whole check.
     GrowthRuns(Random& random, std::uint64_t& number) : random_(random), number_(number) {}
 
-    /// Returns between `length` and three times as many transitions.
+    /// Favours a kind for between `length` and three times as many transitions, and then avoids it
+    /// for a while. A container that has grown and shrunk differs the most from a restored one.
     std::vector<T> next(std::uint64_t length) {
         if (runs_ == 0) find_kinds();
         const TransitionKind* favoured = kinds_.empty() ? nullptr : &kinds_[runs_ % kinds_.size()];
         ++runs_;
-        return draw_run(length + random_.below(2 * length + 1), favoured);
+        const std::uint64_t growing = length + random_.below(2 * length + 1);
+        return draw_run(growing + random_.below(growing + 1), favoured, growing);
     }
 
  private:
     void find_kinds() {
         constexpr std::uint64_t samples = 100;
         std::vector<std::string> shown;
-        for (const T& transition : draw_run(samples, nullptr))
+        for (const T& transition : draw_run(samples, nullptr, 0))
             shown.push_back(Traits::show(transition));
         kinds_ = kinds_among(shown);
     }
 
     /// Some transitions are of any kind, because the favoured kind may depend on another one.
-    std::vector<T> draw_run(std::uint64_t length, const TransitionKind* favoured) {
+    std::vector<T> draw_run(std::uint64_t length, const TransitionKind* kind,
+                            std::uint64_t growing) {
         const auto state = Traits::sees_state ? new_machine<S>() : nullptr;
         std::vector<T> run;
         while (run.size() < length) {
             if (state) Traits::await_state(*state);
-            run.push_back(draw(random_.one_in(8) ? nullptr : favoured, state.get()));
+            run.push_back(
+                draw(random_.one_in(8) ? nullptr : kind, run.size() < growing, state.get()));
             if (state) apply_as_follower<S>(*state, run.back(), {Term{1}, Index{run.size()}});
         }
         return run;
     }
 
-    T draw(const TransitionKind* favoured, const typename Traits::M* state) {
+    T draw(const TransitionKind* kind, bool is_wanted, const typename Traits::M* state) {
         constexpr int attempts = 30;
         ++number_;
         for (int attempt = 1;; ++attempt) {
             T transition = Traits::transition(random_, number_, {}, state);
-            if (!favoured || attempt == attempts || favoured->includes(Traits::show(transition)))
+            if (!kind || attempt == attempts ||
+                kind->includes(Traits::show(transition)) == is_wanted)
                 return transition;
         }
     }

@@ -220,12 +220,10 @@ TEST_CASE("runs_the_digest_of_a_state_in_memory_after_later_commands") {
     CHECK_MESSAGE(wrong.text.find("returns sees later") != wrong.text.npos, wrong.text);
 }
 
-TEST_CASE("says_that_empty_killed_databases_prove_nothing") {
+TEST_CASE("fails_if_all_killed_databases_are_empty") {
     const NodeCheck check = check_node<UnflushedSum>(draw_number, {.rounds = 2});
-    CHECK(check.passed);
-    for (const char* words :
-         {"6 killed databases were empty, which proves nothing", "Warning: All"})
-        CHECK_MESSAGE(check.text.find(words) != check.text.npos, check.text);
+    CHECK_FALSE(check.passed);
+    CHECK_MESSAGE(check.text.starts_with("All databases were empty"), check.text);
 }
 
 TEST_CASE("finds_a_database_that_throws") { require_report(Mistake::throws, "seven"); }

@@ -159,6 +159,15 @@ TEST_CASE("warns_of_commands_that_change_nothing") {
     CHECK(check_release_with(Slip::none).text.find("Warning") == std::string::npos);
 }
 
+TEST_CASE("fails_if_it_has_tested_nothing") {
+    slip = Slip::none;
+    const auto guess = [](Random& random) -> Queue::Command { return Done{random.below(10)}; };
+    require_text(check_node<Queue>(guess, {.schedules = 0, .rounds = 5}), false,
+                 {"no command changed the state"});
+    require_text(check_node<Queue>(guess, {.schedules = 0, .rounds = 0}), false,
+                 {"has tested nothing"});
+}
+
 struct Bounded {
     using Command = int;
     Bounded(std::size_t = 100) {}

@@ -40,15 +40,15 @@ inline testing::NodeCheck check_database(const Subject& subject,
     if (testing::NodeCheck check = alone.run(); !check) return check;
     const std::uint64_t kills = settings.rounds * DatabaseCheck::kills_per_list;
     const std::uint64_t empty = alone.inner().empty_kills();
+    if (empty == kills)
+        return {false,
+                "All databases were empty after being killed, so the check could not confirm "
+                "that the position is stored atomically. Turn on the database's write-ahead "
+                "log in the state machine's member function void node_keep_writes_for_test()."};
     testing::NodeCheck check = alone.with_coverage(fmt::format(
         "{} lists of commands from seed {}, with {} kills; {} killed databases were empty{}",
         settings.rounds, settings.seed, kills, empty,
         empty > 0 ? ", which proves nothing about them" : ""));
-    if (kills > 0 && empty == kills)
-        add_warning(check,
-                    "All databases were empty after being killed, so the check could not confirm "
-                    "that the position is stored atomically. Turn on the database's write-ahead "
-                    "log in the state machine's member function void node_keep_writes_for_test().");
     if (subject.find_warning) {
         const std::string warning = subject.find_warning(DatabaseCopy(subject).instance);
         if (!warning.empty()) add_warning(check, warning);
@@ -65,6 +65,8 @@ LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(const Subject& subject
                                 {"LITTLE_RAFT_SCHEDULES", &settings.schedules}})
         if (const char* text = std::getenv(name); text && !parse(text, *number))
             return {false, fmt::format("{} must be a number, not '{}'", name, text)};
+    if (settings.rounds == 0 && (settings.schedules == 0 || subject.is_on_disk))
+        return {false, "The check has tested nothing. Set `rounds` to at least 1."};
     if (subject.is_on_disk) return check_database(subject, settings);
     MachineCheck<MemoryCheck> alone(subject, settings);
     if (testing::NodeCheck check = alone.run(); !check) return check;

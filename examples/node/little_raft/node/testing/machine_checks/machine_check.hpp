@@ -31,7 +31,8 @@ class MachineCheck {
 
     const Check& inner() const { return check_; }
 
-    /// Adds to `text` how often the commands changed the state. run() must have passed.
+    /// Adds to `text` how often the commands changed the state. run() must have passed. The
+    /// result is a failure if none of them ever did.
     testing::NodeCheck with_coverage(const std::string& text) const {
         Changes counts;
         for (const CommandList& commands : lists_) {
@@ -40,6 +41,12 @@ class MachineCheck {
             const std::vector<NodeApplyContext> contexts = contexts_of(subject_, commands);
             for (std::size_t i = 0; i < commands.size(); ++i) counter.run(commands[i], contexts[i]);
         }
+        const bool has_timer_change = counts.timer && counts.timer->changed > 0;
+        if (!counts.commands.all().empty() && !counts.commands.has_change() && !has_timer_change)
+            return {false,
+                    "The check has tested nothing, because no command changed the state. Give the "
+                    "generator the state machine as a parameter, and choose values from its "
+                    "state."};
         return passed_with(text, subject_, counts);
     }
 
