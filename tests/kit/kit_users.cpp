@@ -174,7 +174,9 @@ TEST_CASE("histories of right answers are decided, and any answer made wrong is 
 TEST_CASE("an equal that sees nothing does not make a history broken") {
     kit::Planted planted(kit::Bug::blind);
     SimulationResult result = check<kit::BankTest>(some(200));
-    CHECK_MESSAGE(result.passed, result.text);
+    CHECK_MESSAGE(!result.failure, result.text);
+    CHECK(result.schedules == 200);
+    CHECK_MESSAGE(result.text.starts_with("The check has tested nothing"), result.text);
     CHECK(result.coverage[Event::history_undecided] > 0);
 }
 
