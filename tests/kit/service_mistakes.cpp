@@ -42,6 +42,7 @@ enum class Twist {
     receiver_throws_for_large_appends,
     keeps_inbox,
     keeps_last_message,
+    rejects_huge_terms,
 } twist = Twist::none;
 
 int applications = 0;
@@ -185,6 +186,7 @@ struct Wire {
             return;
         if (is_append && bytes.size() > 16'000 && twist == Twist::throws_for_large_appends)
             throw std::length_error("the message is too long");
+        if (twist == Twist::rejects_huge_terms && mail.term.value >> 62 != 0) return;
         if (twist == Twist::keeps_last_message) other->inbox.clear();
         if (auto decoded = BankTest::decode(bytes)) other->inbox.push_back(*decoded);
     }
@@ -358,6 +360,10 @@ TEST_CASE("a transport that loses or repeats messages systematically fails") {
     fails(check_wire(Twist::refuses_timeout_now), "No message of type TimeoutNow");
     fails(check_wire(Twist::keeps_inbox), "clears its list");
     fails(check_wire(Twist::keeps_last_message), "frames and queues");
+}
+
+TEST_CASE("a transport may reject implausible messages, although most of the kit's are") {
+    passes_silently(check_wire(Twist::rejects_huge_terms));
 }
 
 TEST_CASE("an exception fails the check") {

@@ -35,6 +35,7 @@ class TransportTrial {
             await_from(first);
         }
         if (fault_.empty()) find_dead_link();
+        has_small_terms_ = true;
         if (fault_.empty()) judge_counts();
         if (fault_.empty()) find_dead_kind();
         std::string text = std::to_string(sent_.size()) + " messages sent, " +
@@ -68,7 +69,9 @@ class TransportTrial {
             (from + 1 + random_.below(endpoints_.size() - 1)) % endpoints_.size();
         message.from = {from + 1};
         message.to = {to + 1};
-        message.term = {mix(settings_.seed, ++number_)};  // It tells the message from all others.
+        ++number_;
+        // The term tells the message from all others.
+        message.term = {has_small_terms_ ? number_ : mix(settings_.seed, number_)};
         by_term_[message.term.value] = sent_.size();
         sent_.push_back({message});
         endpoints_[static_cast<std::size_t>(from)]->send_message(ReplicaId{to + 1}, message);
@@ -119,20 +122,40 @@ class TransportTrial {
     }
 
     void judge_counts() {
-        constexpr std::uint64_t copies_max = 5, sample_min = 20;
+        constexpr std::uint64_t copies_max = 5;
         Tally all;
         for (const Sent& sent : sent_) all.add(sent);
         if (received_ == 0) {
             fault_ = "check_cluster has tested nothing, because no message arrived.\n";
-        } else if (all.sent >= sample_min && all.arrived < all.sent / 2) {
-            fault_ = "Only " + std::to_string(all.arrived) + " of " + std::to_string(all.sent) +
-                     " messages arrived. Check how the transport frames and queues messages that "
-                     "arrive together, and that settle waits long enough.\n";
         } else if (received_ > copies_max * all.arrived) {
             fault_ =
                 "The same messages arrive repeatedly. Check that receive_messages clears its "
                 "list.\n";
+        } else if (all.arrived < all.sent / 2) {
+            resend_accepted();
         }
+    }
+
+    /// A transport may reject implausible or large messages, and the kit draws many of those. Loss
+    /// is therefore a fault only if it also hits most of the messages that have arrived before.
+    void resend_accepted() {
+        constexpr std::size_t sample = 200;
+        std::vector<Message> accepted;
+        for (const Sent& sent : sent_)
+            if (sent.arrived) accepted.push_back(sent.message);
+        const std::size_t begin = sent_.size();
+        while (sent_.size() < begin + sample && fault_.empty()) {
+            const std::size_t first = sent_.size();
+            for (std::uint64_t left = 1 + random_.below(settings_.length); left > 0; --left)
+                send(random_.pick(accepted));
+            await_from(first);
+        }
+        Tally again;
+        for (std::size_t i = begin; i < sent_.size(); ++i) again.add(sent_[i]);
+        if (!fault_.empty() || again.arrived >= again.sent / 2) return;
+        fault_ = "Only " + std::to_string(again.arrived) + " of " + std::to_string(again.sent) +
+                 " messages arrived. Check how the transport frames and queues messages that "
+                 "arrive together, and that settle waits long enough.\n";
     }
 
     /// A type of which nothing has arrived gets more attempts, to rule out chance and size limits.
@@ -215,7 +238,8 @@ class TransportTrial {
     Random random_;
     std::uint64_t number_ = 0;
     std::uint64_t received_ = 0;
-    std::vector<Sent> sent_;  // Of all rounds, because a message may be late.
+    bool has_small_terms_ = false;  // For the trials after the rounds, whose messages must arrive.
+    std::vector<Sent> sent_;        // Of all rounds, because a message may be late.
     std::map<std::uint64_t, std::size_t> by_term_;
     std::string fault_;
 };
