@@ -13,6 +13,7 @@
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
 #include "random.hpp"
+#include "warning.hpp"
 
 namespace little_raft::testing {
 
@@ -34,15 +35,12 @@ class TransportTrial {
             await_from(first);
         }
         if (fault_.empty()) find_dead_link();
-        if (!fault_.empty()) return {false, fault_};
+        has_small_terms_ = true;
+        if (fault_.empty()) judge_counts();
+        if (fault_.empty()) find_dead_kind();
         std::string text = std::to_string(sent_.size()) + " messages sent, " +
                            std::to_string(received_) + " received";
-        if (received_ == 0) {
-            add_warning(text, "check_cluster has tested nothing, because no message arrived.");
-        } else {
-            warn_of_counts(text);
-            warn_of_large_messages(text);
-        }
+        if (fault_.empty()) warn_of_large_messages(text);
         return {fault_.empty(), fault_.empty() ? text : fault_};
     }
 
@@ -71,7 +69,9 @@ class TransportTrial {
             (from + 1 + random_.below(endpoints_.size() - 1)) % endpoints_.size();
         message.from = {from + 1};
         message.to = {to + 1};
-        message.term = {mix(settings_.seed, ++number_)};  // It tells the message from all others.
+        ++number_;
+        // The term tells the message from all others.
+        message.term = {has_small_terms_ ? number_ : mix(settings_.seed, number_)};
         by_term_[message.term.value] = sent_.size();
         sent_.push_back({message});
         endpoints_[static_cast<std::size_t>(from)]->send_message(ReplicaId{to + 1}, message);
@@ -93,7 +93,8 @@ class TransportTrial {
         ++received_;
         auto found = by_term_.find(message.term.value);
         Sent* sent = found == by_term_.end() ? nullptr : &sent_[found->second];
-        std::string apart = sent ? difference<S>(sent->message, message) : "";
+        const Differences<S> differences(sent ? sent->message : message, message);
+        const std::string& apart = differences.text();
         if (sent && apart.empty() && sent->message.to == self) return void(sent->arrived = true);
         fault_ = "Replica " + std::to_string(self.value) + " received\n    " +
                  show_message<S>(message) + "\n";
@@ -103,7 +104,7 @@ class TransportTrial {
             fault_ += "which was sent to replica " + std::to_string(sent->message.to.value) + ".\n";
         } else {
             fault_ += "which differs in " + apart + " from what was sent:\n    " +
-                      show_message<S>(sent->message) + "\n";
+                      show_message<S>(sent->message) + "\n" + differences.details();
         }
     }
 
@@ -120,24 +121,56 @@ class TransportTrial {
         }
     }
 
-    void warn_of_counts(std::string& text) const {
+    void judge_counts() {
         constexpr std::uint64_t copies_max = 5;
         Tally all;
-        std::map<std::string, Tally> kinds;
-        for (const Sent& sent : sent_) {
-            all.add(sent);
-            kinds[kind_of(sent.message)].add(sent);
+        for (const Sent& sent : sent_) all.add(sent);
+        if (received_ == 0) {
+            fault_ = "check_cluster has tested nothing, because no message arrived.\n";
+        } else if (received_ > copies_max * all.arrived) {
+            fault_ =
+                "The same messages arrive repeatedly. Check that receive_messages clears its "
+                "list.\n";
+        } else if (all.arrived < all.sent / 2) {
+            resend_accepted();
         }
-        for (const auto& [kind, tally] : kinds)
-            if (tally.is_dead()) add_warning(text, "no message of type " + kind + " arrived.");
-        if (all.arrived < all.sent / 2)
-            add_warning(text,
-                        "most messages were lost. Check how the transport frames and queues "
-                        "messages that arrive together, and that settle waits long enough.");
-        if (received_ > copies_max * all.arrived)
-            add_warning(text,
-                        "the same messages arrive repeatedly. Check that receive_messages clears "
-                        "its list.");
+    }
+
+    /// A transport may reject implausible or large messages, and the kit draws many of those. Loss
+    /// is therefore a fault only if it also hits most of the messages that have arrived before.
+    void resend_accepted() {
+        constexpr std::size_t sample = 200;
+        std::vector<Message> accepted;
+        for (const Sent& sent : sent_)
+            if (sent.arrived) accepted.push_back(sent.message);
+        const std::size_t begin = sent_.size();
+        while (sent_.size() < begin + sample && fault_.empty()) {
+            const std::size_t first = sent_.size();
+            for (std::uint64_t left = 1 + random_.below(settings_.length); left > 0; --left)
+                send(random_.pick(accepted));
+            await_from(first);
+        }
+        Tally again;
+        for (std::size_t i = begin; i < sent_.size(); ++i) again.add(sent_[i]);
+        if (!fault_.empty() || again.arrived >= again.sent / 2) return;
+        fault_ = "Only " + std::to_string(again.arrived) + " of " + std::to_string(again.sent) +
+                 " messages arrived. Check how the transport frames and queues messages that "
+                 "arrive together, and that settle waits long enough.\n";
+    }
+
+    /// A type of which nothing has arrived gets more attempts, to rule out chance and size limits.
+    void find_dead_kind() {
+        constexpr int attempts = 10;
+        std::vector<Tally> kinds(message_kinds);
+        for (const Sent& sent : sent_) kinds[sent.message.body.index()].add(sent);
+        for (std::size_t kind = 0; kind < message_kinds; ++kind) {
+            for (int attempt = 1; kinds[kind].arrived == 0 && fault_.empty(); ++attempt) {
+                const Message message = draw_message<S>(random_, kind, number_);
+                if (carries(message)) break;
+                if (attempt == attempts && fault_.empty())
+                    fault_ = std::string("No message of type ") + kind_of(message) + " arrived.\n";
+            }
+        }
     }
 
     /// Tries the largest messages that a replica with default options sends.
@@ -148,6 +181,7 @@ class TransportTrial {
         while (lost < usual.snapshot_chunk_bytes &&
                suits(std::min<std::uint64_t>(lost, usual.append_bytes_max), lost))
             lost *= 2;
+        if (!fault_.empty()) return;
         add_warning(text,
                     "the transport loses large messages (" + std::to_string(lost / 1024) +
                         " KiB of content), so a follower may never catch up. Set "
@@ -188,7 +222,11 @@ class TransportTrial {
                 send(message);
                 await_from(sent_.size() - 1);
             };
-            if (thrown_by(exchange)) return false;
+            if (const auto error = thrown_by(exchange))
+                fault_ = std::string("The transport failed on a message of type ") +
+                         kind_of(message) + ": " + *error +
+                         ". An exception stops the replica, so drop a message that is too large "
+                         "instead.\n";
             if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
         }
         return false;
@@ -200,7 +238,8 @@ class TransportTrial {
     Random random_;
     std::uint64_t number_ = 0;
     std::uint64_t received_ = 0;
-    std::vector<Sent> sent_;  // Of all rounds, because a message may be late.
+    bool has_small_terms_ = false;  // For the trials after the rounds, whose messages must arrive.
+    std::vector<Sent> sent_;        // Of all rounds, because a message may be late.
     std::map<std::uint64_t, std::size_t> by_term_;
     std::string fault_;
 };
@@ -210,8 +249,8 @@ class TransportTrial {
 /// Messages must arrive whole and at the right replica, if they arrive. `endpoints[i]` is the
 /// Cluster of the replica with id i + 1; `settle()` is called between sending and asking, and lets
 /// the transport work: it waits a moment, or turns an event loop. Loss, repetition and another
-/// order are allowed; but something must arrive on every way. The check warns if large messages, or
-/// all messages of a kind, are lost.
+/// order are allowed; but most messages must arrive, and some on every way and of every type. The
+/// check warns if large messages are lost.
 template <class S, class C, class Settle>
 Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
                     ContractSettings settings = {}) {
