@@ -120,6 +120,20 @@ std::string difference(const Value& actual, const Value& expected) {
     return found ? found->text() : "none";
 }
 
+struct Counter {
+    using Transition = int;
+    const int& apply_transition(int amount) {
+        sum += amount;
+        return ++global_counter;
+    }
+    int sum = 0;
+};
+
+struct CounterTest : Subject<lr::AnsweringMachine<Counter>> {
+    static lr::RaftCall<int> transition(Random&, std::uint64_t id) { return {id, 1}; }
+    static int state(const Counter& counter) { return counter.sum; }
+};
+
 class Money {
  public:
     explicit Money(double amount) : amount_(amount) {}
@@ -161,6 +175,10 @@ TEST_CASE("a result that comes from outside the state is found") {
     const char* cause = "Likely cause: apply_transition is not deterministic";
     fails(check_machine<ShopTest>(), {"Result of {", ": member 1: ", cause});
     fails(check_cluster_of_shops(), {"returned a different result", ": member 1: ", cause});
+}
+
+TEST_CASE("an answer that is returned by reference is compared") {
+    fails(check_machine<CounterTest>(), {"Result of {", "apply_transition is not deterministic"});
 }
 
 TEST_CASE("a result that depends on what a snapshot omits is found") {

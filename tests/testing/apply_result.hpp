@@ -9,7 +9,18 @@
 #include "first_difference.hpp"
 #include "little_raft.hpp"
 
+namespace little_raft {
+template <class T>
+struct RaftCall;  // See answering.hpp.
+}  // namespace little_raft
+
 namespace little_raft::testing::detail {
+
+/// The result of applying a T. The client of an AnsweringMachine gets the value behind a reference.
+template <class T, class Returned>
+struct ResultOf : std::type_identity<Returned> {};
+template <class T, class Returned>
+struct ResultOf<RaftCall<T>, Returned> : std::decay<Returned> {};
 
 template <class Returned>
 concept IsResult = !std::is_void_v<Returned> && !std::is_same_v<Returned, RaftApplyStep>;

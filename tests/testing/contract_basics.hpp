@@ -22,11 +22,6 @@
 #include "members.hpp"
 #include "subject.hpp"
 
-namespace little_raft {
-template <class T>
-struct RaftCall;  // See answering.hpp.
-}  // namespace little_raft
-
 namespace little_raft::testing {
 
 /// The result of a check of one type, such as check_machine or check_storage.

@@ -169,7 +169,8 @@ struct SubjectTraits {
     static constexpr bool observes = requires(const M& machine, const T& transition) {
         requires !std::is_void_v<decltype(S::observe(machine, transition))>;
     };
-    using Returned = decltype(std::declval<M&>().apply_transition(std::declval<const T&>()));
+    using Returned = typename ResultOf<T, decltype(std::declval<M&>().apply_transition(
+                                              std::declval<const T&>()))>::type;
     static constexpr bool compares_results =
         IsComparableResult<Returned> || std::is_same_v<Returned, ApplyResult>;
     using Message = MessageOf<M, Config>;
