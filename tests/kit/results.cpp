@@ -7,11 +7,16 @@
 #include <cmath>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <unordered_set>
 #include <variant>
+#include <version>
+#ifdef __cpp_lib_expected
+#include <expected>
+#endif
 
 #include "../../examples/answering.hpp"
 #include "../testing/little_raft_testing.hpp"
@@ -154,6 +159,23 @@ struct Wrapped {
     bool operator==(const Wrapped&) const = default;
 };
 
+/// Its operator== does not compile for an Order.
+template <class Value>
+class Boxed {
+ public:
+    bool operator==(const Boxed& other) const { return value_ == other.value_; }
+
+ private:
+    Value value_ = {};
+};
+
+struct Keyed {
+    int key = 0, value = 0;
+    bool operator<(const Keyed& other) const { return key < other.key; }
+};
+
+struct Paired : std::pair<int, Order> {};
+
 struct Tree {
     std::vector<Tree> children;
     int value = 0;
@@ -207,6 +229,21 @@ TEST_CASE("schedules in which nothing changes the state have tested nothing") {
     fails(check_cluster_of_shops(5), {"has tested nothing"});
 }
 
+TEST_CASE("the replay of a single schedule need not change the state") {
+    mistake = Mistake::ignores_all;
+    CHECK(check<ShopTest>({.schedules = 1, .first = 7}).passed);
+}
+
+#ifdef __cpp_lib_expected
+TEST_CASE("a std::expected is compared by its value or its error") {
+    using Outcome = std::expected<void, int>;
+    CHECK(difference(Outcome(), Outcome()) == "none");
+    CHECK(difference<Outcome>(std::unexpected(1), std::unexpected(2)) == "error: 1 instead of 2");
+    CHECK(difference<Outcome>(std::unexpected(1), {}) == "an error instead of a value");
+    CHECK(difference<std::expected<int, int>>(1, 2) == "1 instead of 2");
+}
+#endif
+
 TEST_CASE("a search whose bounds let no transition be applied is not complete") {
     mistake = Mistake::none;
     const Exploration found = Explorer<DigestTest>({.terms = 0, .crashes = 0}).run();
@@ -237,6 +274,13 @@ TEST_CASE("the first difference is named by its path") {
     CHECK(difference(std::optional(1), {}) == "present instead of absent");
     CHECK(difference(Tree{{{{}, 1}}}, Tree{{{{}, 2}}}) ==
           "member 1, element 1, member 2: 1 instead of 2");
+    CHECK(difference(value, {{"a", 1}}) == "key \"b\": present instead of absent");
+    CHECK(difference<std::multimap<int, int>>({{1, 0}, {1, 2}}, {{1, 0}, {1, 3}}) ==
+          "key 1: 2 instead of 3");
+    CHECK(difference<std::set<Keyed>>({{1, 2}}, {{1, 3}}).ends_with("member 2: 2 instead of 3"));
+    CHECK(difference(1.0, 1.0 + 1e-9) == "1 instead of 1.0000000010000001");
+    CHECK(difference(Money(1), Money(2)).ends_with("one that its operator== finds equal"));
+    CHECK(difference(Paired{{1, {2}}}, Paired{{1, {3}}}) == "member 2, member 1: 2 instead of 3");
     const std::string same(1000, '.');
     CHECK(difference(same + 'a' + same, same + 'b' + same).starts_with("character 1001: \"..."));
     CHECK(difference(same + 'a' + same, same + 'b' + same).size() < 150);
@@ -258,6 +302,9 @@ TEST_CASE("only certain differences count") {
     CHECK(difference(rising.begin(), falling.begin()) == "none");
     CHECK(difference(std::make_shared<int>(), std::make_shared<int>()) == "none");
     CHECK(difference(std::cref(global_counter), std::cref(coarse_clock)) == "none");
+    CHECK(difference(Boxed<Order>(), Boxed<Order>()) == "none");
+    static_assert(detail::IsComparableResult<Boxed<int>> &&
+                  !detail::IsComparableResult<Boxed<Order>>);
     static_assert(detail::IsComparableResult<Receipt> && !detail::IsComparableResult<const int&>);
     static_assert(!detail::IsComparableResult<std::string_view>);
     static_assert(!detail::IsComparableResult<std::unique_ptr<int>>);

@@ -354,6 +354,8 @@ TEST_CASE("a transport's size limit causes only a warning") {
     warns(check_wire(Twist::loses_large_chunks, 2), "(16 KiB of content)");
     warns(check_wire(Twist::loses_large_appends), "append_bytes_max");
     warns(check_wire(Twist::loses_large_appends), "a short read");
+    warns(check_wire(Twist::throws_for_large_appends), "append_bytes_max");
+    warns(check_wire(Twist::receiver_throws_for_large_appends), "append_bytes_max");
 }
 
 TEST_CASE("a transport that loses or repeats messages systematically fails") {
@@ -367,8 +369,6 @@ TEST_CASE("a transport may reject implausible messages, although most of the kit
 }
 
 TEST_CASE("an exception fails the check") {
-    fails(check_wire(Twist::throws_for_large_appends), "the message is too long");
-    fails(check_wire(Twist::receiver_throws_for_large_appends), "the message is too long");
     twist = Twist::requires_client_of_refusal;
     fails(check_machine<BankTest>(), "no such client");
 }

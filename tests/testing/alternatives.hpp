@@ -63,8 +63,13 @@ concept IsOrExtendsVariant = requires(const T& value) {
     value_detail::held_by_variant(value);
 };
 
+template <class Command>
+concept WrapsTransition = (compiler_name_of<Command>().starts_with("little_raft::RaftCall<")) ||
+                          (compiler_name_of<Command>().starts_with("little_raft::RaftRequest<"));
+
 /// The alternatives are those of the command itself if it is a variant, or else those of its first
-/// member that is a variant. Any other command is its own only alternative.
+/// member that is a variant. A RaftCall or RaftRequest has those of its transition. Any other
+/// command is its own only alternative.
 template <class Command>
 HeldAlternative held_alternative(const Command& command) {
     HeldAlternative found;
@@ -76,6 +81,8 @@ HeldAlternative held_alternative(const Command& command) {
     if constexpr (has_plain_members<Command>())
         value_detail::with_members(command, [&](const auto&... member) { (look_at(member), ...); });
     if (found.names) return found;
+    if constexpr (WrapsTransition<Command>)
+        return value_detail::held_alternative(command.transition);
     return {0, [] {
                 const std::string_view name = short_name(compiler_name_of<Command>());
                 return std::vector<std::string>(1, std::string(name.empty() ? "command" : name));

@@ -32,6 +32,12 @@ concept IsComparableResult =
     IsResult<Returned> && !std::is_reference_v<Returned> &&
     std::is_copy_constructible_v<Returned> && ShowsDifferences<std::remove_cv_t<Returned>>;
 
+/// Whether the kit can see what a client gets. An ExactlyOnceMachine returns that within a variant.
+template <class M>
+concept ShowsAnswer =
+    !WrapsTransition<typename M::Transition> || !(requires { typename M::Answer; }) ||
+    std::is_void_v<typename M::Answer> || ShowsDifferences<typename M::Answer>;
+
 /// A result of any type. An empty one stands for no result, and differs from nothing.
 class ApplyResult {
  public:

@@ -65,15 +65,6 @@ std::string divergence(const std::vector<typename SubjectTraits<S>::T>& transiti
     return {};
 }
 
-template <class S>
-std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& transitions) {
-    std::string text;
-    for (const auto& transition : transitions) {
-        text += "    " + SubjectTraits<S>::show(transition) + "\n";
-    }
-    return text;
-}
-
 /// The report of the shortest failing part of `transitions`, or an empty string if they pass.
 template <class S>
 std::string divergence_report(std::vector<typename SubjectTraits<S>::T> transitions) {
@@ -108,8 +99,13 @@ Check check_machine(ContractSettings settings = {}) {
         std::vector<typename Traits::T> transitions;
         if (round >= settings.rounds - detail::growth_rounds_of(settings.rounds))
             transitions = growth.next(settings.length);
+        if (std::string report = detail::large_state_report<S>(transitions); !report.empty())
+            return {false, report};
+        const bool has_grown = !transitions.empty();
         for (std::uint64_t left = 1 + random.below(settings.length); left > 0; --left) {
-            transitions.push_back(detail::draw_after<S>(transitions, random, ++number));
+            const auto drawn = detail::draw_in_round<S>(has_grown, transitions, random, ++number);
+            if (!drawn) break;
+            transitions.push_back(*drawn);
         }
         if (std::string report = detail::divergence_report<S>(transitions); !report.empty())
             return {false, report};

@@ -293,11 +293,16 @@ SnapshotRounds run_snapshot_rounds(const ContractSettings& settings, std::uint64
         std::vector<T> saved = round + growth_rounds < settings.rounds
                                    ? std::vector<T>()
                                    : growth.next(settings.length);
+        if (std::string report = large_state_report<S>(saved); !report.empty())
+            return {report, true};
+        const bool has_grown = !saved.empty();
         std::vector<Step> steps;
         for (const T& transition : saved) steps.push_back({Step::before, transition});
         for (std::uint64_t left = random.below(settings.length + 1); left > 0; --left) {
             auto part = static_cast<typename Step::Part>(random.below(3));
-            steps.push_back({part, draw_after<S>(saved, random, ++number)});
+            const std::optional<T> drawn = draw_in_round<S>(has_grown, saved, random, ++number);
+            if (!drawn) break;
+            steps.push_back({part, *drawn});
             if (part == Step::before) saved.push_back(steps.back().transition);
         }
         if (std::string report = snapshot_report<S>(steps, 1 + random.below(20)); !report.empty())

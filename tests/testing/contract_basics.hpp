@@ -197,6 +197,7 @@ bool same_effects(const std::vector<T>& a, const std::vector<T>& b, std::uint64_
 /// values give it no effect. Without an operator==, the other fields count by their effect.
 template <class S, class T>
 bool same_transitions(const std::vector<T>& a, const std::vector<T>& b) {
+    if (detail::first_difference(a, b)) return false;
     if constexpr (std::equality_comparable<T>) {
         return a == b && detail::likeness_of(a, b) != Likeness::different;
     } else {
@@ -240,13 +241,23 @@ std::string changed_transition(const std::vector<typename SubjectTraits<S>::LogE
         const auto* one = std::get_if<1>(&before[i].command);
         const auto* other = std::get_if<1>(&after[i].command);
         if (!one || !other || !(one->get_id() == other->get_id())) continue;
-        if (detail::likeness_of(*one, *other) == Likeness::different)
+        if (detail::likeness_of(*one, *other) == Likeness::different ||
+            detail::first_difference(*one, *other))
             return "a field of a transition is lost: " + SubjectTraits<S>::show(*one) + " became " +
                    SubjectTraits<S>::show(*other) +
                    ". If that field is deliberately not replicated, let the generator leave it at "
                    "its default value.";
     }
     return {};
+}
+
+template <class S>
+std::string show_transitions(const std::vector<typename SubjectTraits<S>::T>& transitions) {
+    std::string text;
+    for (const auto& transition : transitions) {
+        text += "    " + SubjectTraits<S>::show(transition) + "\n";
+    }
+    return text;
 }
 
 inline std::string show_config(const Noop&) { return "no-op"; }

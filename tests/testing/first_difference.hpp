@@ -6,12 +6,15 @@
 #include <exception>
 #include <functional>
 #include <iterator>
+#include <limits>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <string_view>
 #include <tuple>
 #include <type_traits>
+#include <utility>
 #include <variant>
 
 #include "comparable.hpp"
@@ -64,12 +67,43 @@ concept StandardOptional = StandardType<Value> && requires(const Value& value) {
     *value;
 };
 
+/// A std::expected, whose value may be void.
+template <class Value>
+concept StandardExpected = StandardOptional<Value> && requires(const Value& value) {
+    value.error();
+};
+
+template <class First, class Second>
+const std::pair<First, Second>& as_pair(const std::pair<First, Second>& pair) {
+    return pair;
+}
+template <class Value>
+concept ExtendsPair = !StandardType<Value> && requires(const Value& value) {
+    detail::as_pair(value);
+};
+
+/// A tag holds no data, so a template has no reason to compare it.
+template <class Argument>
+concept TagOrComparable =
+    !(requires { sizeof(Argument); }) || std::is_empty_v<Argument> || Comparable<Argument>;
+template <class Value>
+inline constexpr bool has_comparable_arguments = true;
+template <template <class...> class Template, class... Arguments>
+inline constexpr bool has_comparable_arguments<Template<Arguments...>> =
+    (TagOrComparable<Arguments> && ...);
+
+/// The operator== of a user's template may be declared for arguments with which it cannot compile.
+template <class Value>
+concept SafelyComparable = Comparable<Value> &&
+    (StandardType<Value> || has_comparable_arguments<Value>);
+
 /// Whether first_difference can see anything in a value of this type.
 template <class Value>
 concept ShowsDifferences =
     !RefersElsewhere<Value> &&
-    (Comparable<Value> || IsOrExtendsVariant<Value> || Iterable<Value> || TupleLike<Value> ||
-     StandardOptional<Value> || std::is_empty_v<Value> || has_plain_members<Value>());
+    (SafelyComparable<Value> || ExtendsPair<Value> || IsOrExtendsVariant<Value> ||
+     Iterable<Value> || TupleLike<Value> || StandardOptional<Value> || std::is_empty_v<Value> ||
+     has_plain_members<Value>());
 
 /// Looks into plain structs, containers, tuples, variants and optionals, and compares other classes
 /// with their operator==. It reports only differences that are certain, so it skips whatever
@@ -107,7 +141,19 @@ inline std::optional<ValueDifference> difference_of_texts(std::string_view actua
 template <class Value>
 std::string brief_text(const Value& value) {
     constexpr std::size_t length_max = 100;
-    return abridged(detail::printed</*is_unasked=*/true>(value), length_max);
+    std::ostringstream out;
+    if constexpr (std::is_floating_point_v<Value>)
+        out.precision(std::numeric_limits<Value>::max_digits10);
+    detail::print_value</*is_unasked=*/true>(out, value);
+    return abridged(out.str(), length_max);
+}
+
+template <class Value>
+ValueDifference difference_of_unequal(const Value& actual, const Value& expected) {
+    ValueDifference found{"", detail::brief_text(actual), detail::brief_text(expected)};
+    if (found.actual != found.expected) return found;
+    return {"", "a value of type " + std::string(compiler_name_of<Value>()),
+            "one that its operator== finds equal"};
 }
 
 inline std::string count_text(std::size_t count) {
@@ -121,9 +167,20 @@ std::optional<ValueDifference> difference_at_key(const Range& actual, const Rang
     const auto expected_count = static_cast<std::size_t>(expected.count(key));
     std::optional<ValueDifference> found;
     if (count != expected_count) found = {"", count_text(count), count_text(expected_count)};
-    if constexpr (requires { typename Range::mapped_type; }) {
-        if (!found && count == 1)
-            found = detail::first_difference(actual.find(key)->second, expected.find(key)->second);
+    // Only an ordered container keeps the elements with equal keys in a defined order.
+    constexpr bool is_ordered = StandardType<Range> && requires { typename Range::key_compare; };
+    auto own = actual.find(key), other = expected.find(key);
+    if constexpr (is_ordered) {
+        own = actual.lower_bound(key);
+        other = expected.lower_bound(key);
+    }
+    for (std::size_t left = is_ordered || count == 1 ? count : 0; left > 0 && !found; --left) {
+        if constexpr (requires { typename Range::mapped_type; })
+            found = detail::first_difference(own->second, other->second);
+        else
+            found = detail::first_difference(*own, *other);
+        ++own;
+        ++other;
     }
     return found ? within("key " + detail::brief_text(key), found) : found;
 }
@@ -189,6 +246,18 @@ std::optional<ValueDifference> difference_of_variants(const std::variant<Types..
     return found ? within(detail::name_of_held(actual), found) : found;
 }
 
+template <class Value>
+std::optional<ValueDifference> difference_of_expected(const Value& actual, const Value& expected) {
+    if (actual.has_value() != expected.has_value())
+        return ValueDifference{"", actual ? "a value" : "an error",
+                               expected ? "a value" : "an error"};
+    if (!actual) return within("error", detail::first_difference(actual.error(), expected.error()));
+    if constexpr (std::is_void_v<typename Value::value_type>)
+        return std::nullopt;
+    else
+        return detail::first_difference(*actual, *expected);
+}
+
 /// A struct's own operator== may declare a member irrelevant. That of a template is not used,
 /// because its body may fail to compile for these arguments.
 template <class Value>
@@ -216,7 +285,7 @@ template <class Value>
 bool are_unequal([[maybe_unused]] const Value& a, [[maybe_unused]] const Value& b) {
     if constexpr (std::is_arithmetic_v<Value>) {
         return detail::likeness_of(a, b) == Likeness::different;
-    } else if constexpr (Comparable<Value>) {
+    } else if constexpr (SafelyComparable<Value>) {
         const std::equal_to<Value> equal;
         return !equal(a, b) && equal(a, a);
     } else {
@@ -243,6 +312,10 @@ std::optional<ValueDifference> first_difference([[maybe_unused]] const Value& ac
                 return std::apply(detail::member_comparison(members...), expected);
             },
             actual);
+    } else if constexpr (ExtendsPair<Value>) {
+        return detail::first_difference(detail::as_pair(actual), detail::as_pair(expected));
+    } else if constexpr (StandardExpected<Value>) {
+        return detail::difference_of_expected(actual, expected);
     } else if constexpr (StandardOptional<Value>) {
         if (actual && expected) return detail::first_difference(*actual, *expected);
         if (!actual && !expected) return std::nullopt;
@@ -251,7 +324,7 @@ std::optional<ValueDifference> first_difference([[maybe_unused]] const Value& ac
         return detail::difference_of_structs(actual, expected);
     } else {
         if (!detail::are_unequal(actual, expected)) return std::nullopt;
-        return ValueDifference{"", detail::brief_text(actual), detail::brief_text(expected)};
+        return detail::difference_of_unequal(actual, expected);
     }
 }
 

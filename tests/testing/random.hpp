@@ -4,7 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <iterator>
+#include <stdexcept>
 
 // It has a namespace `testing` within its inline one, which must be seen first.
 #include "little_raft.hpp"
@@ -16,6 +19,16 @@ namespace detail {
 /// The kit counts in 64 bits on every machine. This is for such a number that stands for a place in
 /// memory, and so fits.
 constexpr std::size_t as_size(std::uint64_t number) { return static_cast<std::size_t>(number); }
+
+[[noreturn]] inline void refuse_empty_choice() {
+    const char* text = "little_raft: Random was asked to choose from an empty range or container";
+#ifdef __cpp_exceptions
+    throw std::invalid_argument(text);
+#else
+    std::fprintf(stderr, "%s\n", text);
+    std::abort();
+#endif
+}
 
 }  // namespace detail
 
@@ -31,8 +44,11 @@ class Random {
         z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
         return z ^ (z >> 31);
     }
-    /// One of 0 to bound - 1. Precondition: bound > 0.
-    std::uint64_t below(std::uint64_t bound) { return next() % bound; }
+    /// One of 0 to bound - 1. Throws std::invalid_argument if bound is 0.
+    std::uint64_t below(std::uint64_t bound) {
+        if (bound == 0) detail::refuse_empty_choice();
+        return next() % bound;
+    }
     /// Returns a position in a container of this size. Precondition: size > 0.
     std::size_t index(std::size_t size) { return detail::as_size(below(size)); }
     /// An element of a container. Precondition: the container is not empty.

@@ -224,7 +224,7 @@ struct SubjectTraits {
         add(snapshotting, "snapshots");
         add(members_change, "members_change");
         add(submits, "raft_submit");
-        add(compares_results || !IsResult<Returned>,
+        add((compares_results && ShowsAnswer<M>) || !IsResult<Returned>,
             "a result of apply_transition that can be copied and compared");
         return names;
     }

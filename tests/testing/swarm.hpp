@@ -728,7 +728,8 @@ template <class S>
 SimulationResult conclude(std::uint64_t schedules, const SimulationCoverage& coverage,
                           const ChangeCounts& changes, const ClockProbe& probe,
                           const Settings& settings) {
-    if (!changes.has_change())
+    // A run that does not begin with the first schedule replays a failure that has been fixed.
+    if (!changes.has_change() && (settings.first == 0 || schedules == 0))
         return failed_with(
             "The check has tested nothing, because no transition changed the state. Either there "
             "are too few schedules, or apply_transition does nothing with the generated "
@@ -742,7 +743,12 @@ SimulationResult conclude(std::uint64_t schedules, const SimulationCoverage& cov
         // The states in a schedule stay small.
         const std::uint64_t rounds =
             growth_rounds_of((std::min)(schedules, ContractSettings{}.rounds));
-        const SnapshotRounds grown = run_snapshot_rounds<S>({settings.seed, rounds}, rounds);
+        SnapshotRounds grown;
+        const auto error = thrown_by([&] {
+            grown = run_snapshot_rounds<S>({settings.seed, rounds}, rounds);
+        });
+        if (error)
+            return failed_with("The state machine failed in a large state: " + *error + '\n');
         if (!grown.report.empty()) return failed_with(grown.report);
     }
     SimulationResult result;
