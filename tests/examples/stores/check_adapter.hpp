@@ -21,6 +21,7 @@ std::uint64_t digest_of(const auto& machine) { return machine.node_digest()(igno
 /// A machine with a new database.
 template <class Machine>
 struct Opened : Scratch, Machine {
+    static constexpr bool node_members_are_local = true;
     using Machine::Machine;
     const bool is_open = (this->open(path), true);
 };
@@ -72,6 +73,7 @@ inline void be_patient(std::size_t, little_raft::NodeOptions& options) {
 
 template <class Table>
 struct SlowDigest : Journal<Table> {
+    static constexpr bool node_members_are_local = true;
     explicit SlowDigest(Gate& its_gate) : gate(&its_gate) {}
     auto node_digest() const { return gate->before(Table::node_digest()); }
     Gate* gate;

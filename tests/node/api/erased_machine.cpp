@@ -100,10 +100,10 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
 TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
     using Change = std::function<int()>;
     const auto in_memory = [](const Change& change) {
-        return node::detail::answer_of<InMemory>(change);
+        return node::detail::answer_of(InMemory{}, change);
     };
     const auto on_disk = [](const Change& change) {
-        return node::detail::answer_of<OnDisk>(change);
+        return node::detail::answer_of(OnDisk{}, change);
     };
     const Change ordinary = []() -> int { throw std::range_error("why"); };
     const Change foreign = []() -> int { throw 7; };
@@ -146,4 +146,114 @@ TEST_CASE("the_position_is_stored_after_each_kind_of_change") {
     service.on_timer({.number = 2});
     service.on_upgrade({.number = 3});
     CHECK(machine.steps == "command 1;timer 2;upgrade 3;");
+}
+
+namespace {
+
+/// Its command, timer, migration and next_timer all call `work`.
+struct OnAdapter {
+    using Command = int;
+    using Context = const little_raft::NodeApplyContext&;
+    static constexpr std::uint64_t node_version = 2;
+
+    void apply(int, Context) const { work(); }
+    void on_timer(Context) const { work(); }
+    void on_node_upgrade(Context) const { work(); }
+    std::optional<node::detail::WallTime> next_timer() const {
+        work();
+        return node::detail::WallTime();
+    }
+    void node_store_position(Context context) { position = context.number; }
+    node::detail::CommandFaults& node_command_faults() const { return *faults; }
+    static std::string save() { return {}; }
+    static void load(std::string_view) {}
+
+    node::detail::Answer run(std::function<void()> its_work) {
+        work = std::move(its_work);
+        return service().apply_in_context(node::to_bytes(0), {.number = position + 1});
+    }
+    node::detail::Service service() { return node::detail::service_of(*this); }
+    void meet_host_error() const {
+        faults->on_host_error(std::make_exception_ptr(std::runtime_error("disk")));
+    }
+
+    std::function<void()> work;
+    std::unique_ptr<node::detail::CommandFaults> faults =
+        std::make_unique<node::detail::CommandFaults>();
+    std::uint64_t position = 0;
+};
+
+}  // namespace
+
+TEST_CASE("exception_on_an_adapter_fails_only_the_command_or_timer_but_stops_a_migration") {
+    OnAdapter machine;
+    machine.meet_host_error();  // These two happen in a read.
+    machine.faults->on_raw_handle();
+    CHECK(machine.run([] { throw 7; }).threw);
+    CHECK(machine.run([] { throw std::range_error("why"); }).bytes == "why");
+    CHECK(machine.position == 2);
+    CHECK(machine.service().on_timer({.number = 3}).threw);
+    CHECK(!machine.service().next_timer());
+    CHECK_THROWS_AS(machine.service().on_upgrade({.number = 4}), std::range_error);
+    CHECK_THROWS_AS(machine.run([] { throw std::bad_alloc(); }), std::bad_alloc);
+    CHECK_THROWS_AS(machine.run([] { throw ReplicaFault("why"); }), ReplicaFault);
+    CHECK(machine.position == 3);
+}
+
+TEST_CASE("exception_after_a_raw_handle_stops_the_replica_unless_the_adapter_blames_the_command") {
+    OnAdapter machine;
+    const auto throw_after_handle = [&](auto thrown) {
+        return machine.run([&machine, thrown] {
+            machine.faults->on_raw_handle();
+            const node::detail::CommandFaults::Scope nested(*machine.faults);
+            throw thrown;
+        });
+    };
+    CHECK(throw_after_handle(node::detail::CommandError("why")).threw);
+    CHECK_THROWS_AS(throw_after_handle(7), ReplicaFault);
+    CHECK_THROWS_AS(throw_after_handle(std::range_error("why")), std::range_error);
+    CHECK_THROWS_AS(machine.service().next_timer(), std::range_error);
+    CHECK(machine.position == 1);
+}
+
+TEST_CASE("host_error_on_an_adapter_stops_the_replica_whatever_the_machine_does") {
+    OnAdapter machine;
+    machine.work = [&] { machine.meet_host_error(); };
+    const node::detail::Service service = machine.service();
+    SUBCASE("in a command") { CHECK_THROWS_WITH(machine.run(machine.work), "disk"); }
+    SUBCASE("in a timer") { CHECK_THROWS_WITH(service.on_timer({.number = 1}), "disk"); }
+    SUBCASE("in next_timer") { CHECK_THROWS_WITH(service.next_timer(), "disk"); }
+    SUBCASE("in a migration") { CHECK_THROWS_WITH(service.on_upgrade({.number = 1}), "disk"); }
+    SUBCASE("before an error of the command") {
+        const auto fail_twice = [&] {
+            machine.meet_host_error();
+            throw node::detail::CommandError("why");
+        };
+        CHECK_THROWS_WITH(machine.run(fail_twice), "disk");
+    }
+    SUBCASE("a lack of memory that the machine catches") {
+        const auto allocate = [] { throw std::bad_alloc(); };
+        const auto ignore = [&] { CHECK_THROWS(machine.faults->watch(allocate)); };
+        CHECK_THROWS_AS(machine.run(ignore), std::bad_alloc);
+    }
+    CHECK(machine.position == 0);
+}
+
+TEST_CASE("a_data_member_on_an_adapter_is_found_however_small_it_is") {
+    struct Plain : OnAdapter {};
+    struct Virtual : OnAdapter {
+        virtual ~Virtual() = default;
+    };
+    struct Flag : Plain {
+        bool flag;
+    };
+    struct VirtualFlag : Virtual {
+        bool flag;
+    };
+    struct Inherited : Flag {};
+    CHECK(!node::detail::adds_data_members<Plain>());
+    CHECK(!node::detail::adds_data_members<Virtual>());
+    CHECK(node::detail::adds_data_members<Flag>());
+    CHECK(node::detail::adds_data_members<VirtualFlag>());
+    CHECK(node::detail::adds_data_members<Inherited>());
 }

@@ -227,9 +227,8 @@ TEST_CASE("offline_replay_names_each_command_and_changes_nothing") {
 }
 
 TEST_CASE("offline_recovery_begins_at_the_minimum_cluster_version_or_at_that_of_its_data") {
-    for (const std::uint64_t version : {first_cluster_version, latest_cluster_version + 1}) {
+    for (const std::uint64_t version : {first_cluster_version, latest_cluster_version}) {
         Stopped site;
-        simulation::Process::current->tuning.has_next_cluster_version = true;
         site.append(6, {{2}, Proposal{.command = RaiseClusterVersion{version}}});
         site.back_up();
         NodeOptions restore{.address = address_of(7).text(), .restore = "/backup"};

@@ -50,8 +50,7 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
     CHECK(describe_members(made.start.members.value()) == "1 2 3");
     CHECK(made.cluster_version_max == latest_cluster_version);
     CHECK(made.cluster_version_of_log_blocks == version_of_programs);
-    simulation::Process::current->tuning.has_next_cluster_version = true;
-    CHECK(of({.join = true}).cluster_version_max == latest_cluster_version + 1);
+    CHECK(of({.join = true}).cluster_version_max == 6);
     CHECK(of({.join = true, .cluster_version_max = 5}).cluster_version_max == 5);
     CHECK_THROWS_AS(of({.join = true, .cluster_version_max = 4}), std::invalid_argument);
     Logger{made.on_event}.info("heard");
@@ -121,7 +120,7 @@ TEST_CASE("setup_gives_the_transport_its_options") {
                       .cluster_version_max = 5,
                       .also_secret = "another secret"};
     given.test_hooks.redirect = [](const std::string&) { return address_of(5); };
-    const auto made = transport_options(given, {"localhost:1"}, {.has_next_cluster_version = true});
+    const auto made = transport_options(given, {"localhost:1"});
     CHECK(made.id == ReplicaId{2});
     CHECK(made.cluster == "name");
     CHECK(made.secret == good_secret);

@@ -243,7 +243,7 @@ TEST_CASE("on_disk_skip_of_a_command_that_the_checkpoint_has") {
     node::detail::CommandRunner runner(service, {}, {}, [](const auto&) { return false; });
     runner.set_cluster("ab");
     runner.skip_up_to({"ab", 7 * node::detail::numbers_per_entry + 1});
-    runner.begin_entry({{1}, {7}}, {});
+    runner.begin_entry({{1}, {7}}, {}, node::detail::latest_cluster_version);
     CHECK_THROWS_WITH(runner.run({3, 5, 1}, {}), doctest::Contains("3.5.1 cannot be skipped"));
     CHECK(runner.run({3, 5, 2}, {}).bytes == "the command was skipped");
 }

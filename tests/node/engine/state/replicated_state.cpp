@@ -404,3 +404,15 @@ TEST_CASE("malformed_entry_or_entry_of_a_later_program_is_not_applied") {
     apply(batch_with(to_bytes(Conditions{})));
     CHECK(applied == 1);
 }
+
+TEST_CASE("state_tells_the_machine_the_cluster_version_of_each_entry") {
+    ScriptedState site;
+    site.begin_cluster(5);
+    site.submit({{"a"}});
+    CHECK(site.context.cluster_version == 5);
+    site.upgrade(2);
+    CHECK(site.context.cluster_version == 5);
+    site.apply({.command = RaiseClusterVersion{6}});
+    site.submit({{"b"}});
+    CHECK(site.context.cluster_version == 6);
+}

@@ -68,16 +68,14 @@ TEST_CASE("minimum_version_does_not_wait_for_an_absent_member") {
 
         cluster.start(3);
         cluster.wait_until([&] { return cluster[3].text == "oldab"; });
-        CHECK(cluster.version_of(3) == minimum_cluster_version);
+        cluster.wait_until([&] { return cluster.version_of(3) == latest_cluster_version; });
     }
 }
 
 TEST_CASE("minimum_version_is_not_taken_from_an_entry_that_was_never_committed") {
     OldCluster cluster(first_cluster_version);
-    cluster.tuning.has_next_cluster_version = true;
     // The directory keeps that version when the entry is overwritten.
-    cluster.write(1,
-                  [](auto& storage) { storage.raise_cluster_version(latest_cluster_version + 1); });
+    cluster.write(1, [](auto& storage) { storage.raise_cluster_version(latest_cluster_version); });
     cluster.start(1);
     cluster.start(2);
     CHECK(cluster.finish(1, {Call::submit, "a"}).text == "olda");
@@ -86,7 +84,7 @@ TEST_CASE("minimum_version_is_not_taken_from_an_entry_that_was_never_committed")
     CHECK(cluster.version_of(1) == minimum_cluster_version);
 
     cluster.start(3);
-    cluster.wait_until([&] { return cluster.version_of(1) == latest_cluster_version + 1; });
+    cluster.wait_until([&] { return cluster.version_of(1) == latest_cluster_version; });
 }
 
 TEST_CASE("minimum_version_is_raised_in_a_full_log") {
@@ -100,7 +98,7 @@ TEST_CASE("minimum_version_is_raised_in_a_full_log") {
         for (std::uint64_t id = 1; id <= 3; ++id) cluster.start(id);
         const Call::Kind submit = Call::submit;
         CHECK(cluster.finish(2, {.kind = submit, .bytes = "-", .frees_room = true}).kind == "done");
-        CHECK(cluster.version_of(2) == minimum_cluster_version);
+        CHECK(cluster.version_of(2) == latest_cluster_version);
         cluster.run_for(1s);
         CHECK(cluster.finish(2, {submit, "+"}).kind == (saves ? "done" : "not_done"));
     }
@@ -126,7 +124,7 @@ TEST_CASE("minimum_version_is_raised_once_the_leader_can_stamp_entries_again") {
     cluster[1].process->wall_offset = {};
     cluster.wait_for(command);
     CHECK(command.text == "olda");
-    CHECK(cluster.version_of(1) == minimum_cluster_version);
+    CHECK(cluster.version_of(1) == latest_cluster_version);
     CHECK(cluster[1].status().raft.term == before.term);
 }
 

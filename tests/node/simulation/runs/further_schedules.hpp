@@ -7,15 +7,14 @@ namespace little_raft::node::detail::simulation {
 
 /// A new field of Tuning stops the compilation here. draw_setup() draws six fields, and the
 /// simulated disk sets those of the log. Tests with loads choose kept_answer_bytes_max and
-/// controls_overload. Schedules that combine features draw the limits of the kept log, and
-/// Setup::full_tuning() decides about the next cluster version.
+/// controls_overload. Schedules that combine features draw the limits of the kept log.
 inline void draw_tuning(Random& random, Tuning& tuning) {
     [[maybe_unused]] auto& [segment_bytes, sessions_max, batch_bytes, in_flight_max,
                             in_flight_bytes_max, answers_per_turn, queue_bytes_max, block_bytes,
                             chunk_bytes, cached_snapshot_bytes, keys_max, key_age_min,
                             kept_answer_bytes_max, first_window, log_block_bytes,
-                            spare_segments_max, controls_overload, kept_snapshots, claim_time_min,
-                            has_next_cluster_version] = tuning;
+                            spare_segments_max, controls_overload, kept_snapshots, claim_time_min] =
+        tuning;
     in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
     answers_per_turn = draw_one_of<std::uint64_t>(random, {1, 5, 1'000});
     queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});

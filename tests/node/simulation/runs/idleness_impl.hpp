@@ -30,9 +30,7 @@ class IdleRun {
     static constexpr std::size_t never_reached = SIZE_MAX;  // No run applies this many commands.
 
     void make_calls_of_each_kind() {
-        await([this] {
-            return leader().status().cluster_version == world_.setup.latest_cluster_version();
-        });
+        await([this] { return leader().status().cluster_version == latest_cluster_version; });
         for (Computer* member : members_) {
             ObservedCommand command = world_.draw_command();
             command.answer_bytes = 100'000;  // Its session keeps the answer until it is released.

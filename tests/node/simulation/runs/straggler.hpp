@@ -73,7 +73,7 @@ class StragglerRun {
         for (Computer* other : others_) deploy(*other, {}, /*holds_cluster_version=*/false);
         require_held_back();
         remedy();
-        await_versions(others_, world_.setup.latest_cluster_version(), new_version());
+        await_versions(others_, latest_cluster_version, new_version());
         if (laws_) require_novelty_done(cluster_, any_other());
     }
 
@@ -190,10 +190,10 @@ class StragglerRun {
     }
 
     void require_held_back() {
-        await_versions(others_,
-                       holds_back_cluster_version() ? minimum_cluster_version
-                                                    : world_.setup.latest_cluster_version(),
-                       old_version());
+        await_versions(
+            others_,
+            holds_back_cluster_version() ? minimum_cluster_version : latest_cluster_version,
+            old_version());
         make_calls();
         for (const Computer* other : others_) {
             const NodeStatus status = other->status();

@@ -6,6 +6,7 @@
 #include "../codec/digest.hpp"
 #include "../codec/iostreams.hpp"
 #include "../codec/type_usage.hpp"
+#include "adapter_members.hpp"
 #include "declared_versions.hpp"
 #include "machine_concepts.hpp"
 #include "request.hpp"
@@ -35,11 +36,21 @@ T decoded(std::string_view bytes, const char* what) {
     });
 }
 
+/// Whether the exception that is being handled is the same on all replicas. Without an adapter,
+/// nothing tells a command's error from a database's.
+template <class M>
+bool fails_only_command([[maybe_unused]] const M& machine) {
+    if constexpr (IsOnAdapter<M>)
+        return machine.node_command_faults().fails_only_command();
+    else
+        return !IsOnDisk<M>;
+}
+
 /// An exception is the same on all replicas, so it is an answer. If it stopped them, the command in
 /// the log would stop them again at each start. A lack of memory is this replica's alone, and so is
-/// whatever goes wrong in a database.
+/// a failure of its database.
 template <class M>
-Answer answer_of(const auto& change) {
+Answer answer_of(const M& machine, const auto& change) {
     try {
         if constexpr (std::is_void_v<decltype(change())>) {
             change();
@@ -54,11 +65,11 @@ Answer answer_of(const auto& change) {
     } catch (const ReplicaFault&) {
         throw;
     } catch (const std::exception& thrown) {
-        if (IsOnDisk<M>) throw;
+        if (!detail::fails_only_command(machine)) throw;
         return {.bytes = thrown.what(), .threw = true};
     } catch (...) {
         constexpr const char* text = "apply threw what is no std::exception";
-        if (IsOnDisk<M>) throw ReplicaFault(text);
+        if (!detail::fails_only_command(machine)) throw ReplicaFault(text);
         return {.bytes = text, .threw = true};
     }
 }
@@ -66,8 +77,8 @@ Answer answer_of(const auto& change) {
 template <class M>
 Answer apply_to(M& machine, const typename M::Command& command,
                 const NodeApplyContext& context = {}) {
-    return detail::answer_of<M>(
-        [&]() -> decltype(auto) { return detail::call_apply(machine, command, context); });
+    return detail::answer_of(
+        machine, [&]() -> decltype(auto) { return detail::call_apply(machine, command, context); });
 }
 
 /// For what a machine's save() returns: the bytes, or a function that makes them.
@@ -96,6 +107,7 @@ void add_apply(Service& service, M& machine) {
     if (TakesContext<M>)
         service.apply_in_context = [&machine, apply](std::string_view bytes,
                                                      const NodeApplyContext& context) {
+            [[maybe_unused]] const auto faults = detail::watch_faults(machine);
             [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
             Answer answer = apply(bytes, context);
             detail::store_position(machine, context);
@@ -129,6 +141,7 @@ void add_checkpoint(DatabaseCalls& calls, M& machine) {
 template <class M>
 void add_database(Service& service, M& machine) {
     check_database_members<M>();
+    check_adapter_members<M>();
     using Path = std::filesystem::path;
     service.database = {
         .open = [&machine](const std::string& path) { machine.open(Path(path)); },
@@ -200,15 +213,29 @@ void add_members(Service& service, M& machine) {
     };
 }
 
+/// Like an in-memory machine, one on an adapter has no timer if its data makes next_timer throw.
+template <IsOnAdapter M>
+std::optional<WallTime> next_timer_on_adapter(const M& machine) {
+    const auto faults = detail::watch_faults(machine);
+    std::optional<WallTime> due;
+    detail::answer_of(machine, [&] { due = machine.next_timer(); });
+    machine.node_command_faults().rethrow_host_error();
+    return due;
+}
+
 template <class M>
 void add_timers(Service& service, M& machine) {
     check_timer_members<M>();
     service.next_timer = [&machine]() -> std::optional<WallTime> {
-        return std::as_const(machine).next_timer();
+        if constexpr (IsOnAdapter<M>)
+            return detail::next_timer_on_adapter(machine);
+        else
+            return std::as_const(machine).next_timer();
     };
     service.on_timer = [&machine](const NodeApplyContext& context) {
+        [[maybe_unused]] const auto faults = detail::watch_faults(machine);
         [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
-        Answer answer = detail::answer_of<M>([&] { machine.on_timer(context); });
+        Answer answer = detail::answer_of(machine, [&] { machine.on_timer(context); });
         detail::store_position(machine, context);
         return answer;
     };

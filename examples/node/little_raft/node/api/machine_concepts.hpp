@@ -7,6 +7,7 @@
 #include <iosfwd>
 #include <optional>
 
+#include "command_faults.hpp"
 #include "machine_types.hpp"
 
 namespace little_raft::node::detail {
@@ -30,6 +31,20 @@ decltype(auto) call_apply(M& machine, const typename M::Command& command,
         return machine.apply(command);
 }
 
+template <class M>
+concept IsOnAdapter = requires(const M& m) {
+    { m.node_command_faults() } -> std::same_as<CommandFaults&>;
+};
+
+/// Has an adapter record the errors of its host, for as long as the result lives.
+template <class M>
+auto watch_faults([[maybe_unused]] const M& machine) {
+    if constexpr (IsOnAdapter<M>)
+        return CommandFaults::Scope(machine.node_command_faults());
+    else
+        return Noop{};
+}
+
 /// Tells an adapter that a command, timer or migration runs, for as long as the result lives.
 template <class M>
 auto enter_command([[maybe_unused]] M& machine, [[maybe_unused]] const NodeApplyContext& context) {
@@ -40,9 +55,11 @@ auto enter_command([[maybe_unused]] M& machine, [[maybe_unused]] const NodeApply
 }
 
 /// An adapter does not see a command, timer or migration that writes nothing. So the node tells it
-/// of each, and the adapter stores the position if that is still missing.
+/// of each, and the adapter stores the position if that is still missing. Throws an error of the
+/// host again, in case the machine has caught it.
 template <class M>
 void store_position([[maybe_unused]] M& machine, [[maybe_unused]] const NodeApplyContext& context) {
+    if constexpr (IsOnAdapter<M>) machine.node_command_faults().rethrow_host_error();
     if constexpr (requires { machine.node_store_position(context); })
         machine.node_store_position(context);
 }

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "../domain/cluster_versions.hpp"
 #include "little_raft.hpp"
 
 namespace little_raft {
@@ -24,6 +25,8 @@ struct NodeApplyContext {
     /// The version of the machine that is in force; see M::node_version. In `on_node_upgrade` it is
     /// the version that begins.
     std::uint64_t version = 1;
+    /// The active cluster version, which selects the rules that a database adapter follows.
+    std::uint64_t cluster_version = node::detail::latest_cluster_version;
 
     /// Returns the short text that an on-disk machine stores with the command's effect.
     std::string position() const { return std::string(cluster) + ":" + std::to_string(number); }
@@ -43,8 +46,8 @@ struct NodeStateOffLoop {};
 /// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
 /// - `std::string position() const`: the one stored last; empty if there is none.
 /// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
-///   both or neither. It need not sync. An exception stops this replica. `on_timer` and
-///   `on_node_upgrade`, if the machine has them, do the same.
+///   both or neither. It need not sync. Without an adapter, an exception stops this replica.
+///   `on_timer` and `on_node_upgrade`, if the machine has them, do the same.
 /// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
 ///   from which open() gets the present state. They must not change afterwards. It may instead
 ///   return a NodeCheckpointWork.

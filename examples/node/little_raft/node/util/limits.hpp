@@ -58,9 +58,6 @@ struct Tuning {
     std::uint64_t kept_snapshots = 1;
     /// A silent member claims the kept log for at least so long; see LogClaims.
     std::chrono::milliseconds claim_time_min = std::chrono::minutes(10);
-    /// The node supports one more cluster version, which has no rules of its own. The simulation
-    /// needs a version above the minimum, in order to test that the leader waits for all members.
-    bool has_next_cluster_version = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -133,7 +133,9 @@ class CommandRunner {
     /// When the timers were due that a recovery has left out.
     const std::set<WallTime>& skipped_timers() const { return skipped_timers_; }
 
-    void begin_entry(LogPosition position, std::chrono::microseconds time) {
+    void begin_entry(LogPosition position, std::chrono::microseconds time,
+                     std::uint64_t cluster_version) {
+        cluster_version_ = cluster_version;
         digest_ = Digest().add_number(position.index.value);
         shared_answers.begin_entry(position.index);
         entry_was_in_database_ = false;
@@ -213,7 +215,8 @@ class CommandRunner {
                 .term = position_.term,
                 .cluster = cluster_,
                 .time = WallTime(time_),
-                .version = version_};
+                .version = version_,
+                .cluster_version = cluster_version_};
     }
 
     /// Applies a TimerTick. The timer fires only if it is still due, because commands before this
@@ -451,6 +454,7 @@ class CommandRunner {
     // These members describe the entry that is being decided or applied.
     LogPosition position_;
     std::chrono::microseconds time_ = {};
+    std::uint64_t cluster_version_ = first_cluster_version;
     Digest digest_;
     KeyRows::Guesses guesses_ = {};  // look_ahead() has found these likely places of clients.
     bool entry_was_in_database_ = false;

@@ -256,16 +256,6 @@ struct Setup {
         return computer <= speeds.size() ? speeds[computer - 1] : 1;
     }
 
-    /// The tuning with which the replicas run.
-    Tuning full_tuning() const {
-        Tuning full = tuning;
-        full.has_next_cluster_version = holds_cluster_version;
-        return full;
-    }
-    std::uint64_t latest_cluster_version() const {
-        return latest_cluster_version_with(full_tuning());
-    }
-
     /// See Process::clock_gain. No clock is slow, so no call misses its deadline because of that.
     double clock_gain_max() const {
         if (!has_imperfect_clocks || !uses_leases) return 0;

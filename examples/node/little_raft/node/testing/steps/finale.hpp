@@ -187,7 +187,7 @@ class Finale {
             return "is missing commands";
         if (!status.membership.outgoing.empty()) return "is in the middle of a membership change";
         if (healthy_members == status.membership.members.size() &&
-            status.cluster_version != world_.setup.latest_cluster_version())
+            status.cluster_version != latest_cluster_version)
             return "has an earlier cluster version";
         if (healthy_members == status.membership.members.size() && world_.upgrade_laws &&
             status.node_version != world_.upgrade_laws->release_of({}).version)
@@ -250,8 +250,8 @@ class Finale {
             require_no_kept_files(all);
             Checkup(cluster_, all).run();
         }
-        if (std::all_of(all.begin(), all.end(), [this](const Computer* member) {
-                return member->status().cluster_version == world_.setup.latest_cluster_version();
+        if (std::all_of(all.begin(), all.end(), [](const Computer* member) {
+                return member->status().cluster_version == latest_cluster_version;
             }))
             LastCalls(cluster_, all).run();
     }

@@ -339,7 +339,7 @@ class Computer {
         auto process =
             std::make_shared<Process>(world_.scheduler, volume, world_.wires, id.value,
                                       world_.random.next(), [this] { count_skipped_writes(); });
-        process->tuning = world_.setup.full_tuning();
+        process->tuning = world_.setup.tuning;
         process->wall_offset = wall_offset_;
         process->clock_gain = clock_gain_;
         process->has_coarse_ticks = world_.setup.has_imperfect_clocks;

@@ -114,8 +114,8 @@ class SimulatedCluster {
 
     /// Waits until each replica knows the latest cluster version, and has answered a command.
     void wait_until_begun() {
-        auto has_latest_version = [this](const Computer& computer) {
-            return computer.status().cluster_version == world.setup.latest_cluster_version();
+        auto has_latest_version = [](const Computer& computer) {
+            return computer.status().cluster_version == latest_cluster_version;
         };
         run_until(
             [&] { return std::all_of(computers.begin(), computers.end(), has_latest_version); },
