@@ -118,6 +118,19 @@ TEST_CASE("a_command_that_does_not_fit_is_refused") {
     cluster.check_serves({});
 }
 
+TEST_CASE("deletions_do_not_wait_for_the_backoff_of_a_failed_snapshot") {
+    // The snapshots fail for so long that their backoff has reached its maximum.
+    for (const Duration full_for : {70s, 80s, 90s}) {
+        Trial cluster(with_small_segments());
+        cluster.check_serves({.command_bytes = 5'000});
+        cluster.leave_room_everywhere(0);
+        cluster.run_for(full_for);
+        REQUIRE(cluster.says("a snapshot failed"));
+        cluster.leave_room_everywhere(reserve);
+        cluster.check_serves({.frees_room = true});
+    }
+}
+
 TEST_CASE("one_full_disk_stops_no_other_replica") {
     for (const bool is_leader : {false, true})
         for (const std::uint64_t room : {std::uint64_t{0}, reserve / 2}) {

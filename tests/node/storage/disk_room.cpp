@@ -39,6 +39,38 @@ TEST_CASE("log_leaves_the_room_of_a_snapshot_that_fits") {
     CHECK(admits(80 * mib));
 }
 
+TEST_CASE("a_failed_save_is_retried_early_only_if_the_log_waits_for_it") {
+    SimulatedProcess process;
+    process.make_directory("/data");
+    DiskRoom<SimulatedDisk> room("/data");
+    constexpr std::uint64_t mib = 1 << 20;
+    auto admits = [&](std::uint64_t free) {
+        process.volume.faults.capacity = process.volume.bytes_used() + free;
+        room.measure([](RoomLevel, bool) { return false; });
+        return room.admits(mib, /*has_commands=*/true);
+    };
+    auto expect_after = [&](std::uint64_t failures) {
+        room.expect({.last = 10 * mib, .growth = 50 * mib, .has_news = true, .failures = failures});
+    };
+    expect_after(0);
+    CHECK(!admits(20 * mib));
+    CHECK(!room.take_early_retry());
+
+    CHECK(!admits(0));
+    expect_after(1);
+    CHECK(!room.take_early_retry());
+    CHECK(admits(100 * mib));
+    CHECK(!room.take_early_retry());
+    CHECK(!admits(20 * mib));
+    CHECK(room.take_early_retry());
+    CHECK(!room.take_early_retry());
+
+    // The log has not noticed the second failure yet, and there is no more room than before it.
+    expect_after(2);
+    CHECK(!room.take_early_retry());
+    CHECK(admits(20 * mib));
+}
+
 TEST_CASE("commands_are_refused_when_the_next_snapshot_would_take_the_reserve") {
     DataProcess process;
     DiskRoom<SimulatedDisk> room("/data");

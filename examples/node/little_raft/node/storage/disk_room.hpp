@@ -74,8 +74,10 @@ class DiskRoom {
     void expect(const SnapshotRoom& snapshot) {
         next_.expect(snapshot);
         percent_.store(snapshot.percent, std::memory_order_relaxed);
-        if (std::exchange(failures_, snapshot.failures) != snapshot.failures)
+        if (std::exchange(failures_, snapshot.failures) != snapshot.failures) {
             free_at_failure_ = std::min(next_.free_before_save(), unlimited_room / 4);
+            may_retry_early_ = snapshot.failures > 0;
+        }
         // After a failure, only much more room than at that time gives reason to hope. Otherwise
         // deletions would wait for another save whenever they have freed a little.
         const std::uint64_t room_for_retry =
@@ -85,6 +87,13 @@ class DiskRoom {
         const std::uint64_t least = std::max(snapshot.last, room_for_retry);
         snapshot_room_min_.store(snapshot.has_news ? least : unlimited_room,
                                  std::memory_order_relaxed);
+    }
+
+    /// True once after a failed save, when there is so much more room that the log waits for the
+    /// next attempt. Deletions wait with it, so that attempt must not be delayed by a backoff.
+    bool take_early_retry() {
+        return waits_for_snapshot() && free_without_save_ >= snapshot_room_min_ &&
+               std::exchange(may_retry_early_, false);
     }
 
     RoomLevel level() const { return holds_up_log() ? RoomLevel::full : level_.load(); }
@@ -211,6 +220,7 @@ class DiskRoom {
     std::atomic<std::uint64_t> snapshot_room_min_ = unlimited_room;
     /// The count of failed saves, and the room that the last failure had. Only the loop uses them.
     std::uint64_t failures_ = 0, free_at_failure_ = 0;
+    bool may_retry_early_ = false;  // Only the loop uses this flag.
     std::atomic<std::uint64_t> capacity_ = unlimited_room, free_now_ = unlimited_room;
     /// Unlike free_now_, these two fields count the room that a running save has taken as free.
     std::atomic<std::uint64_t> free_without_save_ = unlimited_room,
