@@ -1,6 +1,4 @@
 // NodeRocksDb, as its users see it.
-#include <rocksdb/compaction_filter.h>
-
 #include <future>
 
 #include "check_adapter.hpp"
@@ -118,52 +116,37 @@ TEST_CASE("column families have their options, and are in checkpoints and digest
     CHECK(digest_of(earlier_program) == digest_of(table));
 }
 
-TEST_CASE("the user's compaction filter does not see the position") {
-    struct DropAll : rocksdb::CompactionFilter {
-        const char* Name() const override { return "DropAll"; }
-        bool Filter(int, const rocksdb::Slice&, const rocksdb::Slice&, std::string*,
-                    bool*) const override {
-            return true;
-        }
-    } filter;
-    Opened<Table> table(
-        {.configure = [&](auto& options) { options.compaction_filter = &filter; },
-         .configure_family = [&](auto&, auto& options) { options.compaction_filter = &filter; }});
-    table.put(command_number(1), "a", "1");
-    for (const char* name : {"default", "little_raft"})
-        REQUIRE(table.db().CompactRange({}, table.family(name), nullptr, nullptr).ok());
-    table.close();
-    table.open(table.path);
-    CHECK(table.find("a") == "");
-    CHECK(table.position() == "ab:1");
-}
-
 TEST_CASE("a compaction waits until it fits or the database closes") {
     std::atomic<std::uint64_t> free_bytes = 0, measurements = 0;
     auto gate = std::make_unique<little_raft::node::detail::CompactionGate>([&] {
         ++measurements;
         return free_bytes.load();
     });
-    Opened<Table> table({.configure_family = [&](auto&, auto& options) {
-        options.compression = rocksdb::kNoCompression;
-        gate->install(options);
-    }});
-    gate->on_opened(table.db());
+    rocksdb::Options options;
+    options.create_if_missing = true;
+    options.compression = rocksdb::kNoCompression;
+    gate->install(options);
+    const Scratch scratch;
+    using little_raft::node::detail::RocksInstance;
+    RocksInstance table;
+    REQUIRE(
+        table.open(options, scratch.path, {{"default", options}}, RocksInstance::Access::read_write)
+            .ok());
+    gate->on_opened(*table.db);
     const std::string value(12 << 20, 'v');
-    for (const std::uint64_t number : {1U, 2U}) {
-        table.put(command_number(number), "a", value);
-        REQUIRE(table.db().Flush({}).ok());
-    }
+    for (int tables = 0; tables < 2; ++tables)
+        REQUIRE((table.db->Put({}, "a", value).ok() && table.db->Flush({}).ok()));
     free_bytes = 2 * value.size() - 1;
-    auto compaction = std::async(
-        std::launch::async, [&] { return table.db().CompactRange({}, nullptr, nullptr).ok(); });
+    auto compaction = std::async(std::launch::async,
+                                 [&] { return table.db->CompactRange({}, nullptr, nullptr).ok(); });
     while (measurements < 3)
         REQUIRE(compaction.wait_for(std::chrono::milliseconds(10)) == std::future_status::timeout);
     SUBCASE("it fits") { free_bytes = 10 * value.size(); }
     SUBCASE("the database closes") { gate.reset(); }
     CHECK(compaction.wait_for(std::chrono::seconds(30)) == std::future_status::ready);
     CHECK(compaction.get());
-    CHECK((table.find("a") == value));
+    std::string found;
+    CHECK((table.db->Get({}, "a", &found).ok() && found == value));
     gate.reset();
 }
 
@@ -171,6 +154,24 @@ TEST_CASE("a small compaction needs only a small margin") {
     using little_raft::node::detail::CompactionGate;
     CHECK(CompactionGate::room_for(10'000) < 2'000'000);
     CHECK(CompactionGate::room_for(100 << 20) == 108 << 20);
+}
+
+TEST_CASE("a flush does not race a program that fills the disk") {
+    std::uint64_t measurements = 0;
+    // The flush needs 10 MiB. The free space falls by `step_mib` with each measurement.
+    const auto may_flush = [&](std::uint64_t free_mib, std::uint64_t step_mib,
+                               std::uint64_t steps) {
+        measurements = 0;
+        return little_raft::node::detail::has_room_for_flush(10 << 20, [&] {
+            return (free_mib - step_mib * std::min(measurements++, steps)) << 20;
+        });
+    };
+    CHECK((may_flush(1000, 0, 0) && measurements == 1));
+    CHECK((!may_flush(9, 0, 0) && measurements == 1));
+    CHECK((may_flush(10, 0, 0) && measurements == 2));
+    CHECK((may_flush(100, 1, 100) && measurements == 2));
+    CHECK((may_flush(100, 10, 3) && measurements == 5));
+    CHECK(!may_flush(100, 10, 10));
 }
 
 TEST_CASE("the gate causes no periodic compactions") {

@@ -179,17 +179,14 @@ TEST_CASE("a replica rebuilds a database whose WAL has a hole") {
 TEST_CASE("a batch that RocksDB has refused halfway does not stay in the database") {
     Opened<Account> account;
     account.apply(1, command_number(1));
-    CHECK_THROWS(account.write(command_number(2), [](rocksdb::WriteBatch& batch) {
-        batch.Put("balance", "2");
-        batch.Merge("no merge operator", "is set");
-    }));
+    // Earlier releases wrote such batches.
+    rocksdb::WriteBatch batch;
+    batch.Put("balance", "2");
+    batch.Merge("no merge operator", "is set");
+    REQUIRE(!account.db().Write({}, &batch).ok());
     account.close();
-    try {
-        account.open(account.path);
-        CHECK(account.balance() == 1);
-    } catch (const DatabaseNeedsRebuild&) {
+    for (int starts = 0; starts < 2; ++starts)
         CHECK_THROWS_AS(account.open(account.path), DatabaseNeedsRebuild);
-    }
 }
 
 TEST_CASE("an import may ingest tables between its writes") {
@@ -299,24 +296,48 @@ TEST_CASE("a checkpoint that cannot be made is an exception, and commands go on"
     CHECK(account.balance() == 2);
 }
 
-TEST_CASE("check_node warns about compactions that may drop data") {
+TEST_CASE("compactions that may change data are refused before anything is written") {
+    struct Factory : rocksdb::CompactionFilterFactory {
+        const char* Name() const override { return "Factory"; }
+        std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
+            const rocksdb::CompactionFilter::Context&) override {
+            return std::make_unique<KeepAll>();
+        }
+    };
+    const KeepAll filter;
+    using Change = std::function<void(rocksdb::ColumnFamilyOptions&)>;
+    const std::vector<Change> changes{
+        [&](auto& options) { options.compaction_filter = &filter; },
+        [](auto& options) { options.compaction_filter_factory = std::make_shared<Factory>(); },
+        [](auto& options) { options.compaction_style = rocksdb::kCompactionStyleFIFO; }};
+    for (const Change& change : changes) {
+        const Scratch scratch;
+        const auto change_other = [&](const std::string& name, auto& options) {
+            if (name == "other") change(options);
+        };
+        CHECK_THROWS_WITH(Account({.configure = change}).open(scratch.path),
+                          doctest::Contains("'default' uses"));
+        CHECK_THROWS_WITH(
+            Account({.families = {"other"}, .configure_family = change_other}).open(scratch.path),
+            doctest::Contains("'other' uses"));
+        CHECK(fs::is_empty(scratch.path));
+    }
+}
+
+TEST_CASE("a compaction filter fails check_node and the start of a replica") {
     struct Filtered : Account {
-        Filtered() : Account({.families = {"other"}, .configure_family = set_filter}) {}
-        static void set_filter(const std::string& name, rocksdb::ColumnFamilyOptions& options) {
+        Filtered() : Account({.configure = set_filter}) {}
+        static void set_filter(rocksdb::Options& options) {
             static const KeepAll filter;
-            if (name == "other") options.compaction_filter = &filter;
+            options.compaction_filter = &filter;
         }
     };
     const auto draw = [](testing::Random& random) { return static_cast<int>(random.below(9)); };
     const testing::NodeCheck check = testing::check_node<Filtered>(draw, {.rounds = 1});
-    CHECK_MESSAGE(check.passed, check.text);
-    CHECK(check.text.find("Warning: The database has a compaction filter") != std::string::npos);
-
-    CHECK(Opened<Account>().node_warning_for_test().empty());
-    const Opened<Account> fifo({.configure = [](rocksdb::Options& options) {
-        options.compaction_style = rocksdb::kCompactionStyleFIFO;
-    }});
-    CHECK_FALSE(fifo.node_warning_for_test().empty());
+    CHECK(!check.passed);
+    CHECK_MESSAGE(check.text.find("a compaction filter") != std::string::npos, check.text);
+    CHECK_THROWS_WITH_AS(NodeTestCluster<Filtered>({.replicas = 1}),
+                         doctest::Contains("a compaction filter"), std::invalid_argument);
 }
 
 TEST_CASE("the kit compares all columns of an entity, and verify keeps its format") {

@@ -30,9 +30,8 @@ class CompactionGate {
         state_->is_closing = true;
     }
 
-    /// A family has only one source of filters, so a family with the user's filter gets no gate.
+    /// The family must not have a compaction filter of its own.
     void install(rocksdb::ColumnFamilyOptions& family) const {
-        if (family.compaction_filter || family.compaction_filter_factory) return;
         family.compaction_filter_factory = make_factory();
         // By default, the mere presence of a factory makes RocksDB rewrite all tables each month.
         const std::uint64_t by_default = rocksdb::ColumnFamilyOptions().periodic_compaction_seconds;

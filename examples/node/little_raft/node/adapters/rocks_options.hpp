@@ -3,11 +3,14 @@
 #ifndef LITTLE_RAFT_NODE_ROCKS_OPTIONS_HPP
 #define LITTLE_RAFT_NODE_ROCKS_OPTIONS_HPP
 
+#include <rocksdb/db.h>
 #include <rocksdb/options.h>
 #include <rocksdb/table.h>
 #include <rocksdb/utilities/table_properties_collectors.h>
 
 #include <string_view>
+
+#include "../api/machine_types.hpp"
 
 namespace little_raft::node::detail {
 
@@ -65,16 +68,34 @@ inline rocksdb::Options default_rocks_options() {
     return options;
 }
 
-/// Safety: a crash must leave all column families at the same position.
-inline void set_required_options(rocksdb::DBOptions& options) {
+/// Safety: a crash must leave all column families at the same position. This is a template, because
+/// not every release of RocksDB has all these options.
+void set_required_options(auto& options) {
     options.atomic_flush = true;
     options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+    options.best_efforts_recovery = false;
+    options.wal_filter = nullptr;
     // The node replaces the database's directory as a whole, so the WAL must be in there.
     options.wal_dir.clear();
-    // WalSequences reads only the plain format, and deletes empty files behind RocksDB's back.
+    // A damaged WAL must lead to a rebuild, and not to a database that cannot be opened.
     options.track_and_verify_wals_in_manifest = false;
+    // A checkpoint contains a WAL file, so the WAL keeps the format that every replica can read.
     options.recycle_log_file_num = 0;
     options.wal_compression = rocksdb::kNoCompression;
+    if constexpr (requires { options.track_and_verify_wals; })
+        options.track_and_verify_wals = false;
+}
+
+/// Safety: replicas compact at different times, so a compaction must not change the data.
+inline void require_neutral_compactions(const rocksdb::ColumnFamilyDescriptor& family) {
+    const rocksdb::ColumnFamilyOptions& options = family.options;
+    const bool has_filter = options.compaction_filter || options.compaction_filter_factory;
+    if (!has_filter && options.compaction_style != rocksdb::kCompactionStyleFIFO) return;
+    throw UnsafeDatabaseSettings(
+        "the column family '" + family.name + "' uses " +
+        (has_filter ? "a compaction filter" : "FIFO compaction") +
+        ", which would make the replicas diverge, because they compact at different times: remove "
+        "it from NodeRocksDbSettings, and expire keys with a timer instead");
 }
 
 }  // namespace little_raft::node::detail

@@ -73,6 +73,11 @@ struct DatabaseNeedsRebuild : std::runtime_error {
     using runtime_error::runtime_error;
 };
 
+/// An adapter's open() throws this if the program's settings are at fault, and not the files.
+struct UnsafeDatabaseSettings : std::invalid_argument {
+    using invalid_argument::invalid_argument;
+};
+
 }  // namespace node::detail
 
 }  // namespace little_raft

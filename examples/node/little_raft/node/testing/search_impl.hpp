@@ -49,10 +49,6 @@ inline testing::NodeCheck check_database(const Subject& subject,
                     "All databases were empty after being killed, so the check could not confirm "
                     "that the position is stored atomically. Turn on the database's write-ahead "
                     "log in the state machine's member function void node_keep_writes_for_test().");
-    if (subject.find_warning) {
-        const std::string warning = subject.find_warning(DatabaseCopy(subject).instance);
-        if (!warning.empty()) add_warning(check, warning);
-    }
     return check;
 }
 

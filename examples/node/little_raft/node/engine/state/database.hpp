@@ -178,6 +178,8 @@ class Database {
             open_as_it_is();
         } catch (const DatabaseNeedsRebuild&) {
             throw;
+        } catch (const UnsafeDatabaseSettings&) {
+            throw;
         } catch (const std::exception& failure) {
             throw_if_disk_is_full(failure);
             throw std::runtime_error(

@@ -134,8 +134,6 @@ struct Subject {
     /// Set for an adapter's digest, and then decides are_equal. See
     /// AdapterDigestWork::list_contents.
     std::function<std::vector<std::string>(const Instance&)> list_contents;
-    /// What an adapter has to say about the settings of its open database, or nothing.
-    std::function<std::string(const Instance&)> find_warning;
     /// Calls the machine's node_keep_writes_for_test(), if it has that member.
     std::function<void(const Instance&)> keep_writes = [](const Instance&) {};
 

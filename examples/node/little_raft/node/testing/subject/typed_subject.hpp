@@ -162,10 +162,6 @@ Subject subject_of(auto make) {
         subject.keep_writes = [](const Subject::Instance& instance) {
             static_cast<M*>(instance.machine.get())->node_keep_writes_for_test();
         };
-    if constexpr (requires(const M& m) { m.node_warning_for_test(); })
-        subject.find_warning = [](const Subject::Instance& instance) {
-            return static_cast<const M*>(instance.machine.get())->node_warning_for_test();
-        };
     add_state_comparison<M>(subject, encoded);
     return subject;
 }
