@@ -11,13 +11,13 @@
 #include <string>
 #include <vector>
 
+namespace little_raft::node::detail {
+
 // Release builds of RocksDB have no RTTI, so the adapter's WalFilter and WriteBatch::Handler link
 // only if the references to the type_info of their bases are weak. Nothing reads that type_info.
 __asm__(
     ".weak _ZTIN7rocksdb12CustomizableE\n"
     ".weak _ZTIN7rocksdb10WriteBatch7HandlerE");
-
-namespace little_raft::node::detail {
 
 inline void require_ok(const rocksdb::Status& status) {
     if (!status.ok()) throw std::runtime_error("RocksDB: " + status.ToString());
