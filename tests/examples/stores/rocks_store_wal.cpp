@@ -122,7 +122,12 @@ struct Crash : Scratch {
         Register machine(position_key);
         machine.open(live.path);
         live_through_syncs(machine, live.path, random);
-        // No flush syncs the WAL from here on, although it may get new files.
+        // No flush syncs the WAL from here on, although it may get new files. The position's family
+        // ignores `configure`, and its memtables must not stall the writes either.
+        if (position_key.empty()) {
+            rocksdb::ColumnFamilyHandle* own = machine.family("little_raft");
+            REQUIRE(machine.db().SetOptions(own, {{"max_write_buffer_number", "100"}}).ok());
+        }
         REQUIRE(machine.db().PauseBackgroundWork().ok());
         synced = wal_sizes(live.path);
         durable_commands = machine.applied();
