@@ -13,7 +13,8 @@ namespace little_raft {
 
 /// Derive from this class, and add a schema, `Command`, `apply` and your reads. Every change goes
 /// through write(), which commits it together with the position. Any other commit is refused. The
-/// machine runs in its own thread.
+/// machine runs in its own thread. An exception fails only its command, whereas an error of the
+/// host stops the replica even if the machine catches it.
 class NodeSqlite {
  public:
     /// The machine is an on-disk machine.
@@ -33,16 +34,14 @@ class NodeSqlite {
     template <class Change>
     auto write(const NodeApplyContext& context, Change&& change) {
         const auto command = node_enter_command(context);
-        std::unique_ptr<sqlite3, void (*)(sqlite3*)> transaction(nullptr, end_transaction);
+        std::optional<node::detail::SqliteTransaction> transaction;
         const auto begin_and_change = [&] {
-            transaction.reset(db().handle());
-            connection_->run("BEGIN");
-            // A restart forgets the last insertion, so every replica must forget it.
-            sqlite3_set_last_insert_rowid(db().handle(), 0);
+            transaction.emplace(*connection_, context);
             return change(*connection_);
         };
-        return position_.write(context, begin_and_change,
-                               [this](const std::string& next) { commit(next); });
+        const auto commit_at = [&](const std::string& next) { commit(*transaction, next); };
+        return node_command_faults().watch(
+            [&] { return position_.write(context, begin_and_change, commit_at); });
     }
 
     /// The database, for reads.
@@ -56,7 +55,6 @@ class NodeSqlite {
     /// Opens or creates the database.
     void open(const std::filesystem::path& directory) {
         connection_ = node::detail::open_sqlite(directory, settings_);
-        refuse_commits(db().handle());
         position_ =
             node::detail::StoredPosition(db().value("SELECT position FROM raft").value_or(""));
         wal_pages_max_ = db().value<int>("PRAGMA wal_autocheckpoint").value();
@@ -72,10 +70,11 @@ class NodeSqlite {
         const NodeApplyContext& context) {
         return {session(), context};
     }
-    /// Stores the position of a command, timer or migration that has written nothing. Throws a
-    /// failure of the disk again, in case the machine has caught it.
+    /// Tells the errors of a command from those of the host.
+    node::detail::CommandFaults& node_command_faults() const { return session().faults(); }
+    /// Stores the position of a command, timer or migration that has written nothing.
     void node_store_position(const NodeApplyContext& context) {
-        session().rethrow_local_failure();
+        node_command_faults().rethrow_host_error();
         if (position_.text() != context.position()) write(context, [](NodeSqliteConnection&) {});
     }
 
@@ -101,35 +100,21 @@ class NodeSqlite {
  private:
     node::detail::SqliteSession& session() const { return *db().session_; }
 
-    static void refuse_commits(sqlite3* handle) {
-        const auto refuse = [](void*) { return 1; };
-        sqlite3_commit_hook(handle, refuse, nullptr);
-    }
-
-    /// If the rollback fails, the next BEGIN fails too, and stops the replica.
-    static void end_transaction(sqlite3* handle) {
-        if (sqlite3_get_autocommit(handle) == 0)
-            sqlite3_exec(handle, "ROLLBACK", nullptr, nullptr, nullptr);
-        refuse_commits(handle);
-    }
-
-    void commit(const std::string& next_position) {
-        session().rethrow_local_failure();
+    void commit(node::detail::SqliteTransaction& transaction, const std::string& next_position) {
+        node_command_faults().rethrow_host_error();
         if (connection_->run("UPDATE raft SET position = ?", Blob{next_position}) != 1)
             throw std::logic_error("write() must not change the table raft");
         // A reader keeps SQLite from emptying the WAL. Each commit would try that again, at a cost
         // that grows with the WAL.
         std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
-        sqlite3_wal_autocheckpoint(db().handle(), readers_.empty() ? wal_pages_max_ : 0);
-        sqlite3_commit_hook(db().handle(), nullptr, nullptr);
-        connection_->run("COMMIT");
-        session().on_committed();
+        sqlite3_wal_autocheckpoint(db().own_handle(), readers_.empty() ? wal_pages_max_ : 0);
+        transaction.commit();
     }
 
     std::shared_ptr<const node::detail::SqliteReader> begin_reading(
         const std::function<void(NodeSqliteConnection&)>& configure = {}) const {
         auto reader = std::make_shared<const node::detail::SqliteReader>(
-            sqlite3_db_filename(db().handle(), "main"), configure);
+            sqlite3_db_filename(db().own_handle(), "main"), configure);
         readers_.push_back(reader);
         return reader;
     }
@@ -137,8 +122,8 @@ class NodeSqlite {
     NodeSqliteSettings settings_;
     std::optional<NodeSqliteConnection> connection_;
     node::detail::StoredPosition position_;
-    mutable std::vector<std::weak_ptr<const node::detail::SqliteReader>> readers_;
     int wal_pages_max_ = 0;
+    mutable std::vector<std::weak_ptr<const node::detail::SqliteReader>> readers_;
 };
 
 }  // namespace little_raft

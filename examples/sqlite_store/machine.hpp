@@ -13,7 +13,7 @@ class SqliteStore : public little_raft::NodeSqlite {
 
     SqliteStore() : NodeSqlite({.schema = schema}) {}
 
-    /// Returns the new length of the value. An exception stops this replica, and the others go on.
+    /// Returns the new length of the value.
     std::size_t apply(const Command& command, const little_raft::NodeApplyContext& context) {
         std::string value;
         if (command.kind == Command::put) value = command.value;

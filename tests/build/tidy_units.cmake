@@ -25,6 +25,7 @@ read_together(kv_support GLOBAL tests/kv/cluster tests/kv/faults tests/kv/main)
 read_together(node_examples
               examples/task_queue examples/registry examples/sqlite_store/main examples/sqlite_store/version_2/main
               tests/examples/stores/sqlite_store_check tests/examples/stores/sqlite_store_adapter tests/examples/stores/sqlite_store_habits
+              tests/examples/stores/sqlite_store_refusals tests/examples/stores/sqlite_store_faults
               examples/service_starter/jobs_test
               GLOBAL examples/service_starter/main)
 read_together(service tests/node/service/ledger tests/node/service/json_types tests/node/service/json_properties

@@ -1,7 +1,7 @@
 """Upgrades a cluster from the last release one replica at a time, under load, and rolls it back. Each release leads the other,
 takes its forwarded writes, sends it snapshots, and opens directories that the other has closed or left in a crash.
 
-Usage: rolling_upgrade.py memory|sqlite|kv RELEASED_PROGRAM PRESENT_PROGRAM
+Usage: rolling_upgrade.py memory|sqlite|adapter|kv RELEASED_PROGRAM PRESENT_PROGRAM
 """
 import os
 import sys
@@ -45,6 +45,9 @@ def final_upgrade(cluster):
         said = cluster.expect_refusal(OLD, 3)
         expect(f"'{said}' names the reason", f"cluster version {NEW_VERSION}" in said, True)
         cluster.bring_up(3, NEW)
+    if SUBJECT == "adapter":
+        cluster.await_writes(4, [3])
+        expect("random() was allowed at first, and is refused now", cluster.ask(3, "rest"), "1 0")
 
 
 def rollback_by_restore(cluster, state):

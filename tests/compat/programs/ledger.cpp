@@ -1,4 +1,4 @@
-// A node with a state machine of ledger.hpp: first, second, table, or failing_table, which cannot
+// A node with one of the ledgers: first, second, adapter, table, or failing_table, which cannot
 // save a snapshot. The rolling upgrades also compile it against the last release. Its requests are:
 //     note N [KEY]   the command that the second version adds
 //     fenced N       a put in the last term in which this process was the leader
@@ -12,6 +12,7 @@
 #include <mutex>
 #include <stop_token>
 
+#include "adapter_ledger.hpp"
 #include "terminal.hpp"
 
 class LastLeadership {
@@ -71,5 +72,6 @@ int main(int argc, char** argv) {
     const lr::NodeOptions options = options_of(argc, argv, machine);
     checkpoints_fail = machine == "failing_table";
     if (machine == "first") return run<FirstLedger>(options);
+    if (machine == "adapter") return run<AdapterLedger>(options);
     return machine == "second" ? run<SecondLedger>(options) : run<Table>(options);
 }

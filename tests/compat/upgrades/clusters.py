@@ -220,7 +220,7 @@ class KvCluster(Cluster):
 def start_cluster(subject, *arguments):
     if subject == "kv":
         return KvCluster(*arguments)
-    return NodeCluster({"memory": "second", "sqlite": "table"}[subject], *arguments)
+    return NodeCluster({"memory": "second", "sqlite": "table", "adapter": "adapter"}[subject], *arguments)
 
 
 def version_of(subject, versions):

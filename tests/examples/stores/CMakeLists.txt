@@ -34,6 +34,7 @@ if(TARGET little_raft_rocks_store)
 endif()
 if(TARGET little_raft_sqlite_store)
     little_raft_add_store_tests(sqlite_store little_raft::node_sqlite little_raft_test_paths)
+    target_sources(sqlite_store_check PRIVATE sqlite_store_refusals.cpp sqlite_store_faults.cpp)
     target_link_libraries(little_raft_sqlite_store_v2 PRIVATE little_raft_test_settings)
     little_raft_add_test(sqlite_store.upgrade sqlite_store sqlite_upgrade.py WAITS
                          DEPENDS little_raft_sqlite_store little_raft_sqlite_store_v2

@@ -22,6 +22,7 @@ struct Table : NodeSqlite {
 
 struct SlowCopy : Table {
     using Command = std::string;
+    static constexpr bool node_members_are_local = true;
     explicit SlowCopy(Gate& its_gate) : gate(&its_gate) {}
     std::string apply(const Command& more, const NodeApplyContext& context) {
         put(context, "text", find("text") + more);

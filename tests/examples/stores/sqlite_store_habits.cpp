@@ -4,43 +4,13 @@
 
 #include <csignal>
 
-#include "check_adapter.hpp"
-#include "little_raft_node_sqlite.hpp"
+#include "sqlite_scripts.hpp"
 
 using namespace little_raft;
 using namespace store_tests;
 using namespace std::chrono_literals;
 
 namespace {
-
-using Sql = NodeSqliteConnection;
-
-/// Its commands are scripts. It catches every error, as a careless machine would.
-struct Scripts : NodeSqlite {
-    using NodeSqlite::NodeSqlite;
-    using Command = std::string;
-    std::string apply(const Command& script, const NodeApplyContext& context) {
-        try {
-            if (script.starts_with("SELECT")) return db().value(script).value_or("");
-            write(context, [&](Sql& sql) { sql.run_script(script); });
-            return "done";
-        } catch (const std::exception& error) {
-            return error.what();
-        }
-    }
-    void run(std::uint64_t number, const std::string& script) {
-        write(command_number(number), [&](Sql& sql) { sql.run_script(script); });
-    }
-    std::string value(const std::string& query) const { return db().value(query).value_or(""); }
-};
-
-/// Applies a command as the node does.
-std::string apply_as_node(auto& machine, const std::string& script,
-                          const NodeApplyContext& context) {
-    const auto answer =
-        node::detail::service_of(machine).apply_in_context(node::to_bytes(script), context);
-    return node::from_bytes<std::string>(answer.bytes).value();
-}
 
 /// Adds the SQL function fail(code), which stands for a disk that fails within a statement.
 void add_failure(Sql& sql) {
@@ -59,18 +29,6 @@ constexpr const char* rebuild =
     "CREATE TABLE stricter (id INTEGER PRIMARY KEY, name NOT NULL);"
     "INSERT INTO stricter SELECT * FROM users; DROP TABLE users;"
     "ALTER TABLE stricter RENAME TO users;";
-
-/// The message of an exception that is not a NodeSqliteConstraint.
-std::string other_error_of(const auto& work) {
-    try {
-        work();
-        return "no error";
-    } catch (const NodeSqliteConstraint&) {
-        return "a NodeSqliteConstraint";
-    } catch (const std::exception& error) {
-        return error.what();
-    }
-}
 
 int count_statements(const Sql& sql) {
     int count = 0;
@@ -231,18 +189,6 @@ TEST_CASE("a view must be dropped before its table is rebuilt") {
     CHECK(store.value("SELECT name FROM names") == "a");
 }
 
-TEST_CASE("an exhausted AUTOINCREMENT counts as a full disk, unless a CHECK prevents it") {
-    Opened<Scripts> store(
-        {.schema =
-             "CREATE TABLE open (id INTEGER PRIMARY KEY AUTOINCREMENT);"
-             "CREATE TABLE checked (id INTEGER PRIMARY KEY AUTOINCREMENT CHECK (id < 1e15))"});
-    const std::string largest = " VALUES (9223372036854775807)";
-    CHECK_THROWS_AS(store.run(1, "INSERT INTO checked" + largest), NodeSqliteConstraint);
-    store.run(1, "INSERT INTO checked DEFAULT VALUES; INSERT INTO open" + largest);
-    CHECK_THROWS_WITH(apply_as_node(store, "INSERT INTO open DEFAULT VALUES", command_number(2)),
-                      doctest::Contains("full"));
-}
-
 TEST_CASE("commands, timers and migrations have their own time, and reads have the real clock") {
     struct Stamped : Scripts {
         using Scripts::Scripts;
@@ -267,7 +213,7 @@ TEST_CASE("commands, timers and migrations have their own time, and reads have t
     CHECK(store.value("SELECT date('now')") > "2020");
     ++context.number;
     CHECK(apply_as_node(store, "SELECT strftime('%f', 'now')", context) == "40.123");
-    const node::detail::Service service = node::detail::service_of<Stamped>(store);
+    const node::detail::Service service = node::detail::service_of(store);
     ++context.number;
     service.on_timer(context);
     CHECK(store.seen == "2001-09-09 01:46:40");

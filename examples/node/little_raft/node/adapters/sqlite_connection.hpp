@@ -10,8 +10,14 @@
 
 namespace little_raft {
 
+namespace node::detail {
+class SqliteTransaction;
+}
+
 /// A connection to SQLite, for one thread at a time. Every error is an exception. Parameters and
-/// columns are numbers, enums or strings, or a std::optional of those for NULL.
+/// columns are numbers, enums or strings, or a std::optional of those for NULL. An unsigned 64-bit
+/// parameter needs NodeSqliteChecked or NodeSqliteBits, and a column must fit the type that it is
+/// read as.
 class NodeSqliteConnection {
  public:
     /// Opens a database with the flags of sqlite3_open_v2.
@@ -21,34 +27,36 @@ class NodeSqliteConnection {
     }
     /// Opens the connection of a NodeSqlite.
     NodeSqliteConnection(const std::filesystem::path& file, node::detail::WithSqliteSession) {
-        open(file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
-             node::detail::SqliteClock::vfs_name());
+        open(file, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, node::detail::SqliteVfs::name());
         session_ = std::make_unique<node::detail::SqliteSession>(connection_);
     }
 
     /// Runs one statement, and returns the number of rows that it has changed.
     template <class... Parameters>
     int run(const std::string& sql, const Parameters&... parameters) {
-        const int total_before = sqlite3_total_changes(handle());
-        node::detail::SqliteStatement(handle(), session_.get(), sql, parameters...).run_to_end();
+        const int total_before = sqlite3_total_changes(own_handle());
+        with_statement([](Statement& statement) { statement.run_to_end(); }, sql, parameters...);
         // Other kinds of statements leave the count of an earlier command, which a restart forgets.
-        return sqlite3_total_changes(handle()) == total_before ? 0 : sqlite3_changes(handle());
+        return sqlite3_total_changes(own_handle()) == total_before ? 0
+                                                                   : sqlite3_changes(own_handle());
     }
 
     /// Runs any number of statements without parameters.
     void run_script(const std::string& sql) {
-        node::detail::SqliteStatement::run_script(handle(), session_.get(), sql);
+        watch([&] { Statement::run_script(own_handle(), session_.get(), sql); });
     }
 
     /// Returns the first column of the first row, or nothing for NULL and for no row.
     template <class T = std::string, class... Parameters>
     std::optional<T> value(const std::string& sql, const Parameters&... parameters) const {
-        node::detail::SqliteStatement statement(handle(), session_.get(), sql, parameters...);
         std::optional<T> first;
-        if (!statement.next_row()) return first;
-        statement.read(0, first);
-        // A statement with RETURNING can still fail after its first row.
-        if (sqlite3_stmt_readonly(statement.handle()) == 0) statement.run_to_end();
+        const auto read_first = [&](Statement& statement) {
+            if (!statement.next_row()) return;
+            statement.read(0, first);
+            // A statement with RETURNING can still fail after its first row.
+            if (sqlite3_stmt_readonly(statement.handle()) == 0) statement.run_to_end();
+        };
+        with_statement(read_first, sql, parameters...);
         return first;
     }
 
@@ -56,22 +64,33 @@ class NodeSqliteConnection {
     template <class... Columns, class... Parameters>
     std::vector<std::tuple<Columns...>> rows(const std::string& sql,
                                              const Parameters&... parameters) const {
-        node::detail::SqliteStatement statement(handle(), session_.get(), sql, parameters...);
-        const auto read_row = [&](Columns&... values) {
-            int column = 0;
-            (statement.read(column++, values), ...);
-        };
         std::vector<std::tuple<Columns...>> all;
-        while (statement.next_row()) std::apply(read_row, all.emplace_back());
+        const auto read_all = [&](Statement& statement) {
+            const auto read_row = [&](Columns&... values) {
+                int column = 0;
+                (statement.read(column++, values), ...);
+            };
+            while (statement.next_row()) std::apply(read_row, all.emplace_back());
+        };
+        with_statement(read_all, sql, parameters...);
         return all;
     }
 
-    /// The connection, for SQLite's own functions. NodeSqlite needs its commit hook and WAL hook,
-    /// and an authorizer of your own turns off its check of PRAGMA foreign_keys.
-    sqlite3* handle() const { return connection_.get(); }
+    /// The connection, for SQLite's own functions. NodeSqlite does not see their results, so an
+    /// exception of your own stops the replica if the command has called this. Call it in each
+    /// command that needs it, instead of keeping the pointer or a prepared statement.
+    ///
+    /// NodeSqlite needs the commit, update and WAL hooks, and an authorizer of your own turns off
+    /// its checks of pragmas.
+    sqlite3* handle() const {
+        if (session_) session_->faults().on_raw_handle();
+        return own_handle();
+    }
 
  private:
     friend class NodeSqlite;
+    friend class node::detail::SqliteTransaction;
+    using Statement = node::detail::SqliteStatement;
 
     /// Another connection may hold a lock briefly while it opens or closes.
     static constexpr int lock_wait_ms = 5000;
@@ -82,6 +101,17 @@ class NodeSqliteConnection {
         connection_.reset(opened, sqlite3_close_v2);
         node::detail::require_ok(opened, code);
         sqlite3_busy_timeout(opened, lock_wait_ms);
+    }
+
+    sqlite3* own_handle() const { return connection_.get(); }
+
+    void watch(const auto& work) const { session_ ? session_->faults().watch(work) : work(); }
+
+    void with_statement(const auto& use, const std::string& sql, const auto&... parameters) const {
+        watch([&] {
+            Statement statement(own_handle(), session_.get(), sql, parameters...);
+            use(statement);
+        });
     }
 
     std::shared_ptr<sqlite3> connection_;  // Only the session shares it.

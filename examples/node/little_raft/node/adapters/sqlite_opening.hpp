@@ -6,14 +6,15 @@
 #include <functional>
 
 #include "sqlite_connection.hpp"  // IWYU pragma: export
+#include "sqlite_transaction.hpp"
 
 namespace little_raft {
 
 /// What the constructor of NodeSqlite takes.
 struct NodeSqliteSettings {
     /// The statements that fill a new database. They never run on an existing database, so a later
-    /// change needs a migration. The table `raft` belongs to the adapter. SQLite's clock stands at
-    /// the Unix epoch while they run.
+    /// change needs a migration. The table `raft` belongs to the adapter. They follow the rules of
+    /// a command, and SQLite's clock stands at the Unix epoch while they run.
     std::string schema = {};
     /// The name of the database's file. Snapshots and backups contain that name.
     std::string file = "store.db";
@@ -74,19 +75,18 @@ inline void create_tables_if_new(NodeSqliteConnection& db, const std::string& sc
     constexpr const char* unknown_position =
         "cannot determine the position of the existing database: NodeSqlite expects it in the only "
         "row of the table raft (id, position)";
-    db.run("BEGIN");
+    // Each replica creates its own database, so the schema must be as deterministic as a command.
+    SqliteTransaction transaction(db, {.number = 1});
     if (!db.value("SELECT name FROM sqlite_master WHERE name = 'raft'")) {
         // A program without the adapter may have been killed after creating some empty tables.
         if (has_rows(db)) throw std::runtime_error(unknown_position);
-        // Each replica creates its database at another time.
-        const SqliteClock at_epoch(SqliteClock::TimePoint{});
         db.run_script(schema);
         db.run("CREATE TABLE raft (id INTEGER PRIMARY KEY, position BLOB)");
     }
     const int rows = db.value<int>("SELECT count(*) FROM raft").value();
     if (rows > 1) throw std::runtime_error(unknown_position);
     if (rows == 0) db.run("INSERT INTO raft (id, position) VALUES (1, '')");
-    db.run("COMMIT");
+    transaction.commit();
 }
 
 inline NodeSqliteConnection open_sqlite(const std::filesystem::path& directory,
@@ -104,6 +104,7 @@ inline NodeSqliteConnection open_sqlite(const std::filesystem::path& directory,
     constexpr int wal_bytes_kept = 4 << 20;
     db.run("PRAGMA journal_size_limit = " + std::to_string(wal_bytes_kept));
     if (settings.configure) settings.configure(db);
+    if (has_page_limit(db.handle())) throw std::logic_error(page_limit_refusal);
     enable_auto_vacuum(db, file);
     if (db.value("PRAGMA journal_mode = WAL") != "wal" ||
         db.value("PRAGMA locking_mode") != "normal")

@@ -2,19 +2,15 @@
 #ifndef LITTLE_RAFT_NODE_SQLITE_SESSION_HPP
 #define LITTLE_RAFT_NODE_SQLITE_SESSION_HPP
 
-#include <cstdlib>
-#include <exception>
-#include <utility>
-
-#include "../api/machine_types.hpp"
-#include "sqlite_clock.hpp"
-#include "sqlite_statement_cache.hpp"
+#include "sqlite_authorizer.hpp"
+#include "sqlite_functions.hpp"
+#include "sqlite_vfs.hpp"
 
 namespace little_raft::node::detail {
 
 struct WithSqliteSession {};
 
-/// It belongs to the thread that has the machine.
+/// It belongs to the thread that has the machine. A command is strict from cluster version 6 on.
 class SqliteSession {
  public:
     /// Spans a command, timer or migration, and may be nested. It does nothing for an import.
@@ -23,78 +19,111 @@ class SqliteSession {
         Command(SqliteSession& session, const NodeApplyContext& context)
             : clock_(context.number == 0 ? std::nullopt : std::optional(context.time)),
               session_(session),
-              was_in_command_(std::exchange(session.is_in_command_, context.number != 0)) {}
+              is_outermost_(context.number != 0 && !session.command_) {
+            if (is_outermost_)
+                session_.begin_command(context.cluster_version >= version_of_strict_commands);
+        }
         Command(const Command&) = delete;
-        ~Command() { session_.is_in_command_ = was_in_command_; }
+        ~Command() {
+            if (is_outermost_) session_.end_command();
+        }
 
      private:
         SqliteClock clock_;
         SqliteSession& session_;
-        bool was_in_command_;
+        bool is_outermost_;
+    };
+
+    /// Spans the statements between BEGIN and the end of the transaction.
+    class Transaction {
+     public:
+        explicit Transaction(SqliteSession& session) : session_(session) {
+            session_.rowids_.begin_transaction();
+            session_.last_failure_.clear();
+            session_.is_in_transaction_ = true;
+        }
+        Transaction(const Transaction&) = delete;
+        ~Transaction() { session_.is_in_transaction_ = false; }
+
+     private:
+        SqliteSession& session_;
     };
 
     explicit SqliteSession(std::shared_ptr<sqlite3> connection)
         : connection_(std::move(connection)) {
-        sqlite3_set_authorizer(connection_.get(), authorize, this);
+        DeterministicSql::install(connection_.get());
     }
     SqliteSession(const SqliteSession&) = delete;
-    /// A virtual table may still prepare statements while the connection closes.
-    ~SqliteSession() { sqlite3_set_authorizer(connection_.get(), nullptr, nullptr); }
 
     SqliteStatementCache& cache() { return cache_; }
+    SqliteAuthorizer& authorizer() { return authorizer_; }
+    CommandFaults& faults() { return faults_; }
 
-    /// Safety: if a command caught such a failure and went on, this replica alone would store the
-    /// position without the command's effect. A failure in a read concerns only that read.
-    void on_local_failure(std::exception_ptr failure) {
-        if (is_in_command_ && !failure_) failure_ = std::move(failure);
+    bool is_in_lenient_command() const { return command_ && !is_strict(); }
+
+    /// Throws if the transaction can no longer be committed as a whole, even though the machine
+    /// may have caught the error that has spoiled it.
+    void require_sound_transaction() {
+        require_allowed_rowids();
+        if (is_in_transaction_ && is_strict() && sqlite3_get_autocommit(connection_.get()) != 0)
+            throw NodeSqliteConstraint("the transaction of write() has been rolled back" +
+                                       last_failure_);
     }
-    void rethrow_local_failure() const {
-        if (failure_) std::rethrow_exception(failure_);
+    void require_allowed_rowids() {
+        if (is_in_transaction_ && is_strict()) rowids_.check();
     }
 
-    void on_committed() { may_defer_keys_ = false; }
+    /// Returns why a function has refused to run since the last call, or null.
+    const char* take_refusal() { return is_strict() ? command_->sql->take_refusal() : nullptr; }
 
-    /// Called before a statement is prepared. The next two functions are about that statement.
-    void begin_preparing() { has_authorized_ = has_refused_pragma_ = false; }
-    /// A user's authorizer replaces ours. It may decide differently each time, so it must see every
-    /// use of a statement. SQLite compiles PRAGMA defer_foreign_keys into statements, and does not
-    /// prepare them again when the end of the transaction turns it off.
-    bool may_cache() const { return has_authorized_ && !may_defer_keys_; }
-    void throw_if_pragma_was_refused() const {
-        if (has_refused_pragma_)
-            throw std::logic_error(
-                "PRAGMA foreign_keys cannot change the setting inside a transaction, where SQLite "
-                "would ignore it; set it in NodeSqliteSettings::configure, or before write()");
+    /// Whether the data has caused this failure of a statement that was prepared successfully.
+    bool blames_data(int code, const std::string& error) {
+        last_failure_ = " (" + error + ")";
+        if (primary_code(code) != SQLITE_FULL) return is_caused_by_data(code, error);
+        // Only the watch can rule out a full disk.
+        if (!SqliteFileWatch::is_active()) return false;
+        faults_.rethrow_host_error();
+        return has_run_out_of_rowids(connection_.get());
     }
 
  private:
-    /// If SQLite ignored the pragma of a table rebuild, DROP TABLE would delete all child rows.
-    static int authorize(void* session, int action, const char* name, const char* value,
-                         const char*, const char*) {
-        SqliteSession& self = *static_cast<SqliteSession*>(session);
-        self.has_authorized_ = true;
-        if (action != SQLITE_PRAGMA || !value) return SQLITE_OK;
-        if (sqlite3_stricmp(name, "defer_foreign_keys") == 0) self.may_defer_keys_ = true;
-        if (sqlite3_stricmp(name, "foreign_keys") != 0 ||
-            sqlite3_get_autocommit(self.connection_.get()) != 0)
-            return SQLITE_OK;
-        int is_on = 0;
-        sqlite3_db_config(self.connection_.get(), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on);
-        self.has_refused_pragma_ = means_on(value) != (is_on != 0);
-        return self.has_refused_pragma_ ? SQLITE_DENY : SQLITE_OK;
+    struct RunningCommand {
+        RunningCommand(CommandFaults& faults, sqlite3* connection)
+            : scope(faults), files(&faults), had_foreign_keys(enforces_foreign_keys(connection)) {}
+
+        CommandFaults::Scope scope;
+        SqliteFileWatch files;
+        bool had_foreign_keys;
+        std::optional<DeterministicSql> sql;  // Only a strict command has it.
+    };
+
+    bool is_strict() const { return command_ && command_->sql; }
+
+    void begin_command(bool is_strict_command) {
+        command_.emplace(faults_, connection_.get());
+        authorizer_.refuses_page_limit = is_strict_command;
+        if (!is_strict_command) return;
+        command_->sql.emplace(connection_.get());
+        sqlite3_set_last_insert_rowid(connection_.get(), 0);
     }
 
-    static bool means_on(const char* value) {
-        for (const char* word : {"on", "yes", "true"})
-            if (sqlite3_stricmp(value, word) == 0) return true;
-        return std::strtol(value, nullptr, 10) > 0;
+    /// An exception may have skipped the statement that turns foreign keys on again. A restart
+    /// would turn them on, so every replica must.
+    void end_command() {
+        sqlite3_db_config(connection_.get(), SQLITE_DBCONFIG_ENABLE_FKEY,
+                          int{command_->had_foreign_keys}, static_cast<int*>(nullptr));
+        authorizer_.refuses_page_limit = true;
+        command_.reset();
     }
 
     std::shared_ptr<sqlite3> connection_;
+    CommandFaults faults_;
     SqliteStatementCache cache_;
-    std::exception_ptr failure_;
-    bool is_in_command_ = false, has_authorized_ = false, has_refused_pragma_ = false;
-    bool may_defer_keys_ = false;
+    SqliteAuthorizer authorizer_{connection_.get(), cache_};
+    SqliteRowidGuard rowids_{connection_.get()};
+    std::optional<RunningCommand> command_;
+    std::string last_failure_;
+    bool is_in_transaction_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -9,7 +9,8 @@
 #include <stdexcept>
 #include <string>
 
-#include "sqlite_errors.hpp"  // IWYU pragma: export
+#include "sqlite_errors.hpp"   // IWYU pragma: export
+#include "sqlite_numbers.hpp"  // IWYU pragma: export
 #include "sqlite_session.hpp"
 
 namespace little_raft {
@@ -29,6 +30,7 @@ class SqliteStatement {
     SqliteStatement(sqlite3* connection, SqliteSession* session, const std::string& sql,
                     const Parameters&... parameters)
         : connection_(connection), session_(session) {
+        if (session_) session_->require_sound_transaction();
         if (session_) cached_ = session_->cache().take(sql);
         if (!cached_) prepare_only_statement(sql);
         // SQLite would take NULL for a missing parameter.
@@ -55,8 +57,11 @@ class SqliteStatement {
 
     /// Returns false after the last row.
     bool next_row() {
+        if (session_) session_->require_sound_transaction();
+        if (session_) session_->take_refusal();  // A call through handle() may have left one.
         const int code = sqlite3_step(handle());
         require_success(code);
+        if (session_) session_->require_allowed_rowids();
         return code == SQLITE_ROW;
     }
     void run_to_end() {
@@ -70,6 +75,7 @@ class SqliteStatement {
     template <class T>
     void read(int column, T& value) const {
         if (is_null(column)) throw std::logic_error("a column with NULL needs a std::optional");
+        if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>) require_fit<T>(column);
         if constexpr (std::is_floating_point_v<T>)
             value = static_cast<T>(sqlite3_column_double(handle(), column));
         else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>)
@@ -85,10 +91,7 @@ class SqliteStatement {
     /// The result is valid until the next row.
     std::string_view bytes(int column) const {
         const auto* data = static_cast<const char*>(sqlite3_column_blob(handle(), column));
-        if (!data && sqlite3_errcode(connection_) == SQLITE_NOMEM) {
-            if (session_) session_->on_local_failure(std::make_exception_ptr(std::bad_alloc()));
-            throw std::bad_alloc();
-        }
+        if (!data && sqlite3_errcode(connection_) == SQLITE_NOMEM) throw std::bad_alloc();
         return {data ? data : "", static_cast<std::size_t>(sqlite3_column_bytes(handle(), column))};
     }
 
@@ -99,7 +102,7 @@ class SqliteStatement {
     void prepare_only_statement(const std::string& sql) {
         const char* rest = sql.c_str();
         statement_ = prepare_next(rest);
-        const bool may_cache = session_ && session_->may_cache();
+        const bool may_cache = session_ && session_->authorizer().may_cache();
         if (!statement_ || (*rest != '\0' && prepare_next(rest)))
             throw std::logic_error("this is not exactly one statement: " + sql);
         if (may_cache && SqliteStatementCache::accepts(sql))
@@ -108,33 +111,49 @@ class SqliteStatement {
 
     /// An error here is a mistake in the program, so it is never a NodeSqliteConstraint.
     PreparedStatement prepare_next(const char*& sql) const {
-        if (session_) session_->begin_preparing();
+        if (session_) session_->authorizer().begin_preparing();
         sqlite3_stmt* prepared = nullptr;
         const int code = sqlite3_prepare_v2(connection_, sql, -1, &prepared, &sql);
-        if (session_) session_->throw_if_pragma_was_refused();
-        if (!is_success(code)) fail(code);
+        if (session_) session_->authorizer().throw_if_pragma_was_refused();
+        if (!is_success(code)) fail(code, last_error(connection_));
         return PreparedStatement(prepared);
     }
 
     /// For the result of binding or running the statement.
     void require_success(int code) const {
         if (is_success(code)) return;
-        if (!is_caused_by_data(code)) fail(code);
         const std::string error = last_error(connection_);
+        if (const char* refusal = session_ ? session_->take_refusal() : nullptr;
+            refusal && primary_code(code) == SQLITE_ERROR)
+            throw CommandError(refusal);
+        if (!(session_ ? session_->blames_data(code, error) : is_caused_by_data(code, error)))
+            fail(code, error);
         if (cached_) {
             // After a change of the schema, SQLite prepares a statement again when it runs. If that
             // has failed, the exception must be the one that a replica without the cache gets.
             const char* sql = cached_.key().c_str();
             prepare_next(sql);
         }
+        if (primary_code(code) == SQLITE_FULL)
+            throw NodeSqliteConstraint("SQLite: a table with AUTOINCREMENT has run out of rowids");
         throw NodeSqliteConstraint(error);
     }
 
-    void fail(int code) const {
-        if (session_ && is_local_failure(code))
-            session_->on_local_failure(
-                std::make_exception_ptr(std::runtime_error(last_error(connection_))));
-        require_ok(connection_, code);
+    [[noreturn]] void fail(int code, const std::string& error) const {
+        if (primary_code(code) == SQLITE_CONSTRAINT) require_ok(connection_, code);
+        if (!is_local_failure(connection_, code)) throw CommandError(error);
+        if (session_)
+            session_->faults().on_host_error(std::make_exception_ptr(std::runtime_error(error)));
+        throw std::runtime_error(error);
+    }
+
+    template <class T>
+    void require_fit(int column) const {
+        if (column_fits<T>(handle(), column) || (session_ && session_->is_in_lenient_command()))
+            return;
+        throw NodeSqliteConstraint(
+            std::string("a number does not fit the type that it is read as: ") +
+            sqlite3_sql(handle()));
     }
 
     bool is_null(int column) const {
@@ -156,8 +175,8 @@ class SqliteStatement {
             return sqlite3_bind_null(handle(), number);
         } else if constexpr (std::is_floating_point_v<T>) {
             return sqlite3_bind_double(handle(), number, static_cast<double>(value));
-        } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
-            return sqlite3_bind_int64(handle(), number, static_cast<sqlite3_int64>(value));
+        } else if constexpr (IsSqliteInteger<T>) {
+            return sqlite3_bind_int64(handle(), number, detail::to_sqlite_integer(value));
         } else if constexpr (std::is_same_v<T, NodeSqliteBlob>) {
             return sqlite3_bind_blob64(handle(), number, data_of(value.bytes), value.bytes.size(),
                                        SQLITE_STATIC);

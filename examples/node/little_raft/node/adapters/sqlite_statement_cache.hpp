@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 namespace little_raft::node::detail {
 
@@ -27,7 +28,14 @@ class SqliteStatementCache {
     /// A statement is out of the cache while it runs, so that nested calls get their own.
     using Entry = Statements::node_type;
 
-    Entry take(const std::string& sql) { return statements_.extract(sql); }
+    Entry take(const std::string& sql) {
+        if (std::exchange(is_invalid_, false)) statements_.clear();
+        return statements_.extract(sql);
+    }
+
+    /// The schema is about to change. SQLite would not prepare a statement again that opens no
+    /// table, such as a query of a view over VALUES. This may be called while SQLite prepares one.
+    void invalidate() { is_invalid_ = true; }
 
     /// Leaves out pragmas, for example, many of which take effect while they are prepared.
     static bool accepts(std::string_view sql) {
@@ -60,6 +68,7 @@ class SqliteStatementCache {
     static constexpr std::size_t statements_max = 256, sql_bytes_max = 4096;
 
     Statements statements_;
+    bool is_invalid_ = false;
 };
 
 }  // namespace little_raft::node::detail

@@ -1,0 +1,371 @@
+// Whose fault an error is: no command stops a replica, and no failure of a disk makes one skip a
+// command. LITTLE_RAFT_SEED chooses the commands and the failures.
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+
+#include "sqlite_scripts.hpp"
+
+using namespace little_raft;
+using namespace store_tests;
+using testing::Random;
+
+namespace {
+
+std::uint64_t seed() {
+    const char* text = std::getenv("LITTLE_RAFT_SEED");
+    return text ? std::stoull(text) : 1;
+}
+
+// ----- Errors of commands ------------------------------------------------------------------------
+
+const std::vector<std::string> statements{
+    "INSERT INTO users VALUES (?, 'name')",
+    "INSERT INTO users (name) VALUES (?)",
+    "INSERT OR ROLLBACK INTO users VALUES (?1, ?1), (NULL, ?1)",
+    "INSERT OR IGNORE INTO users VALUES (?, NULL)",
+    "INSERT OR FAIL INTO orders VALUES (1, 1), (?1, ?1)",
+    "INSERT INTO orders (rowid, amount) VALUES (?, 1), (NULL, 2)",
+    "INSERT INTO orders VALUES (?, random())",
+    "INSERT INTO orders VALUES (NULL, datetime('now', ?))",
+    "INSERT INTO orders VALUES (NULL, changes() + total_changes() + abs(?))",
+    "INSERT INTO documents VALUES (?)",
+    "INSERT INTO search (rowid, text) VALUES (?1, ?1)",
+    "UPDATE users SET id = ?",
+    "UPDATE orders SET amount = amount - ?",
+    "UPDATE sqlite_sequence SET seq = ?",
+    "DELETE FROM users WHERE id != ?",
+    "DELETE FROM raft WHERE ? IS NOT NULL",
+    "SELECT count(*) FROM search WHERE search MATCH ?",
+    "SELECT sum(amount + ?) FROM orders",
+    "SELECT length(zeroblob(?))",
+    "SELECT ? FROM nowhere",
+    "SELECT ?",
+    "no SQL"};
+
+/// It catches nothing but the errors of its first statement, and only if the command says so.
+struct Careless : NodeSqlite {
+    using Value = std::variant<std::int64_t, std::uint64_t, double, std::string>;
+    struct Command {
+        std::vector<std::pair<std::string, Value>> steps;
+        bool ignores_first = false, throws = false;
+    };
+
+    Careless() : NodeSqlite({.schema = schema, .configure = configure}) {}
+    static constexpr const char* schema =
+        "CREATE TABLE users (id INTEGER PRIMARY KEY AUTOINCREMENT, name NOT NULL UNIQUE);"
+        "CREATE TABLE orders (user REFERENCES users DEFERRABLE INITIALLY DEFERRED,"
+        "    amount CHECK (amount >= 0));"
+        "CREATE TABLE documents (text);"
+        "CREATE INDEX by_owner ON documents (json_extract(text, '$.owner'));"
+        "CREATE VIRTUAL TABLE search USING fts5 (text);"
+        "CREATE TRIGGER positive BEFORE INSERT ON documents WHEN new.text < 0 BEGIN"
+        "    SELECT RAISE(ROLLBACK, 'negative'); END;"
+        "CREATE TABLE applied (result)";
+    static void configure(Sql& sql) { sql.run("PRAGMA foreign_keys = ON"); }
+
+    static int run(Sql& sql, const std::string& statement, const auto& value) {
+        if constexpr (std::is_same_v<decltype(value), const std::uint64_t&>)
+            return run(sql, statement, NodeSqliteChecked{value});
+        else
+            return sql.value<int>(statement, value).value_or(0);
+    }
+
+    int apply(const Command& command, const NodeApplyContext& context) {
+        return write(context, [&](Sql& sql) {
+            int result = 0;
+            for (const auto& step : command.steps) try {
+                    result =
+                        std::visit([&](const auto& value) { return run(sql, step.first, value); },
+                                   step.second);
+                } catch (const std::exception&) {
+                    if (!command.ignores_first || &step != command.steps.data()) throw;
+                }
+            sql.run("INSERT INTO applied VALUES (?)", result);
+            if (command.throws) throw std::out_of_range("as asked");
+            return result;
+        });
+    }
+    int applied() const { return db().value<int>("SELECT count(*) FROM applied").value(); }
+};
+
+Careless::Command draw_hostile_command(Random& random) {
+    using Value = Careless::Value;
+    const std::vector<Value> values{std::int64_t{1},
+                                    std::int64_t{2},
+                                    std::int64_t{-1},
+                                    std::int64_t{1} << 32,
+                                    INT64_MAX,
+                                    INT64_MAX - 1,
+                                    INT64_MIN,
+                                    UINT64_MAX,
+                                    1e300,
+                                    std::nan(""),
+                                    "",
+                                    "{oops",
+                                    "{\"owner\":1}",
+                                    "c++",
+                                    "localtime",
+                                    "utc",
+                                    "now",
+                                    "\xff\xfe",
+                                    std::string("a\0b", 3)};
+    Careless::Command command{{}, random.one_in(3), random.one_in(10)};
+    for (std::uint64_t count = 1 + random.below(2); count > 0; --count)
+        command.steps.emplace_back(random.pick(statements), random.pick(values));
+    return command;
+}
+
+// ----- Errors of the host ------------------------------------------------------------------------
+
+/// Fails one of the reads or writes that SQLite makes in the threads that have called attach().
+class FailingDisk {
+ public:
+    enum Access { reads, writes };
+
+    /// No database may be in use.
+    FailingDisk() {
+        intercept<reads, 0, void*, off_t>("pread");
+        intercept<reads, 1, void*, off64_t>("pread64");
+        intercept<writes, 0, const void*, off_t>("pwrite");
+        intercept<writes, 1, const void*, off64_t>("pwrite64");
+    }
+    FailingDisk(const FailingDisk&) = delete;
+    ~FailingDisk() {
+        vfs_->xSetSystemCall(vfs_, nullptr, nullptr);
+        attached_ = nullptr;
+    }
+
+    void attach() { attached_ = this; }
+    void fail_after(Access access, std::uint64_t successes, int error = EIO) {
+        error_ = error;
+        access_ = access;
+        left_ = static_cast<std::int64_t>(successes);
+    }
+    /// Returns whether the failure has happened.
+    bool repair() { return left_.exchange(-1) < 0; }
+
+ private:
+    template <Access Kind, int Variant, class Bytes, class Offset>
+    void intercept(const char* name) {
+        using Call = ssize_t (*)(int, Bytes, std::size_t, Offset);
+        static Call original;
+        original = reinterpret_cast<Call>(vfs_->xGetSystemCall(vfs_, name));
+        if (!original) return;
+        const Call call = [](int file, Bytes bytes, std::size_t size, Offset at) -> ssize_t {
+            if (!attached_ || attached_->access_ != Kind || attached_->left_-- != 0)
+                return original(file, bytes, size, at);
+            errno = attached_->error_;
+            return -1;
+        };
+        vfs_->xSetSystemCall(vfs_, name, reinterpret_cast<sqlite3_syscall_ptr>(call));
+    }
+
+    static inline thread_local FailingDisk* attached_ = nullptr;
+    sqlite3_vfs* vfs_ = sqlite3_vfs_find(nullptr);
+    std::atomic<Access> access_ = reads;
+    std::atomic<int> error_ = 0;
+    std::atomic<std::int64_t> left_ = -1;
+};
+
+enum class Habit { catches_everything, throws_after_handle, ignores_results_of_handle };
+
+struct Account : NodeSqlite {
+    using Command = int;
+    static constexpr bool node_members_are_local = true;
+
+    Account(Habit its_habit, FailingDisk* its_disk)
+        : NodeSqlite(
+              {.schema = "CREATE TABLE sums (id INTEGER PRIMARY KEY AUTOINCREMENT, sum, x)"}),
+          habit(its_habit),
+          disk(its_disk) {}
+
+    bool apply(int amount, const NodeApplyContext& context) {
+        if (disk) disk->attach();
+        db().value("PRAGMA shrink_memory");  // The command must read from the disk.
+        try {
+            const int sum =
+                amount + (habit == Habit::catches_everything ? balance() : raw_balance());
+            write(context, [&](Sql& sql) {
+                sql.run("INSERT INTO sums (sum, x) VALUES (?, zeroblob(5000))", sum);
+            });
+            return true;
+        } catch (...) {
+            if (habit == Habit::throws_after_handle) throw;
+            return false;
+        }
+    }
+
+    static constexpr const char* query = "SELECT sum FROM sums ORDER BY id DESC LIMIT 1";
+    int balance() const { return db().value<int>(query).value_or(0); }
+    int raw_balance() const {
+        int sum = 0;
+        const auto take = [](void* to, int, char** row, char**) {
+            *static_cast<int*>(to) = std::stoi(row[0]);
+            return 0;
+        };
+        const int code = sqlite3_exec(db().handle(), query, take, &sum, nullptr);
+        if (code != SQLITE_OK && habit == Habit::throws_after_handle)
+            throw std::runtime_error("cannot read the balance");
+        return sum;
+    }
+
+    Habit habit;
+    FailingDisk* disk;
+};
+
+/// Returns nothing if the replica has stopped.
+std::optional<int> balance_of(NodeTestCluster<Account>& cluster, std::size_t index) try {
+    return cluster[index].read(&Account::balance).get();
+} catch (const NodeError&) {
+    wait_until([&] { return !cluster.is_running(index); });
+    return std::nullopt;
+}
+
+/// Its commands call `work`.
+struct Delegating : Scripts {
+    using Scripts::Scripts;
+    static constexpr bool node_members_are_local = true;
+    void apply(const Command&, const NodeApplyContext& context) const { work(context); }
+
+    node::detail::Answer submit(std::function<void(const NodeApplyContext&)> its_work) {
+        work = std::move(its_work);
+        return node::detail::service_of(*this).apply_in_context(node::to_bytes(Command()),
+                                                                command_number(++number));
+    }
+    std::function<void(const NodeApplyContext&)> work;
+    std::uint64_t number = 0;
+};
+
+}  // namespace
+
+TEST_CASE("hostile values and failing statements stop no replica") {
+    CAPTURE(seed());
+    Random random(seed());
+    NodeTestCluster<Careless> cluster({.configure = be_patient});
+    constexpr int commands = 600;
+    int applied = 0;
+    for (int number = 0; number < commands; ++number) {
+        if (random.one_in(60)) {
+            const std::size_t index = random.index(3);
+            if (random.one_in(3)) cluster[index].snapshot().get();
+            random.one_in(2) ? cluster.kill(index) : cluster.stop(index);
+            cluster.restart(index);
+            cluster[index].read(&Careless::applied).get();
+        }
+        try {
+            cluster[random.index(3)].submit(draw_hostile_command(random)).get();
+            ++applied;
+        } catch (const NodeError& error) {
+            REQUIRE_MESSAGE(error.kind == NodeError::threw, error.what());
+        }
+    }
+    CHECK(applied > commands / 10);
+    CHECK(applied < commands * 9 / 10);
+    for (std::size_t index = 0; index < 3; ++index) {
+        CHECK(cluster[index].read(&Careless::applied).get() == applied);
+        CHECK(cluster[index].status().divergences.empty());
+    }
+    CHECK(cluster[0].verify().get().all_agree());
+}
+
+TEST_CASE("a replica whose disk fails never skips a command") {
+    Habit habit = Habit::catches_everything;
+    SUBCASE("apply catches everything") {}
+    SUBCASE("apply reads through handle(), and throws") { habit = Habit::throws_after_handle; }
+    SUBCASE("apply ignores the results of handle()") { habit = Habit::ignores_results_of_handle; }
+    CAPTURE(seed());
+    Random random(seed());
+    FailingDisk disk;
+    constexpr std::size_t victim = 2;
+    NodeTestCluster<Account> cluster({.configure = be_patient}, [&](std::size_t index) {
+        return Account(habit, index == victim ? &disk : nullptr);
+    });
+    int balance = 0;
+    for (int round = 0; round < 12; ++round) {
+        if (round % 2 == 0)
+            disk.fail_after(FailingDisk::reads, random.below(8));
+        else
+            disk.fail_after(FailingDisk::writes, random.below(20), round % 4 == 1 ? EIO : ENOSPC);
+        for (int commands = 0; balance_of(cluster, victim); ++commands) {
+            REQUIRE(commands < 30);
+            REQUIRE(cluster[0].submit(1).get());
+            ++balance;
+            REQUIRE(balance_of(cluster, victim).value_or(balance) == balance);
+        }
+        REQUIRE(disk.repair());
+        cluster.restart(victim);
+        REQUIRE(balance_of(cluster, victim).value() == balance);
+    }
+    CHECK(cluster[0].verify().get().all_agree());
+}
+
+TEST_CASE("a failed read during ALTER TABLE stops the replica, whichever error SQLite reports") {
+    FailingDisk disk;
+    disk.attach();
+    const std::string alter =
+        "ALTER TABLE t RENAME TO u; ALTER TABLE u ADD COLUMN b DEFAULT 1 CHECK (b > 0)";
+    std::uint64_t successes = 0;
+    for (bool has_failed = true; has_failed; ++successes) {
+        CAPTURE(successes);
+        Opened<Scripts> store({.schema = "CREATE TABLE t AS SELECT zeroblob(9000) AS a;"
+                                         "CREATE VIRTUAL TABLE search USING fts5 (text);"
+                                         "CREATE VIEW found AS SELECT text FROM search"});
+        store.close();  // A new connection has to read the settings of the virtual table.
+        store.open(store.path);
+        store.value("PRAGMA shrink_memory");
+        disk.fail_after(FailingDisk::reads, successes);
+        const std::string error =
+            other_error_of([&] { apply_as_node(store, alter, command_number(1)); });
+        has_failed = disk.repair();
+        CHECK_MESSAGE((error != "no error") == has_failed, error);
+        CHECK(store.position().empty() == has_failed);
+    }
+    CHECK(successes > 3);
+}
+
+TEST_CASE("after handle(), only an error that the adapter blames on the command is an answer") {
+    Opened<Delegating> store({.schema = "CREATE TABLE t (a UNIQUE)"});
+    const auto run_after_handle = [&](const std::string& script) {
+        return store.submit([&](const NodeApplyContext& context) {
+            store.write(context, [&](Sql& sql) {
+                REQUIRE(sql.handle());
+                sql.run_script(script);
+                throw std::range_error("in doubt");
+            });
+        });
+    };
+    for (const char* script : {"INSERT INTO t VALUES (1), (1)", "SELECT random()", "no SQL"})
+        CHECK(run_after_handle(script).threw);
+    const auto throw_after_write = [&](const NodeApplyContext& context) {
+        store.run(context.number, "INSERT INTO t VALUES (2)");
+        throw std::range_error("too late");
+    };
+    CHECK(store.submit(throw_after_write).bytes == "too late");
+    CHECK_THROWS_AS(run_after_handle("DELETE FROM t"), std::range_error);
+    CHECK(store.value("SELECT group_concat(a) FROM t") == "2");
+    CHECK(store.position() == "ab:4");
+}
+
+TEST_CASE("what concerns one replica alone stops it, even if apply catches it") {
+    Opened<Delegating> store({.schema = "CREATE TABLE t AS SELECT 1"});
+    std::function<void(Sql&)> change = [](Sql& sql) { sql.run("DROP TABLE t"); };
+    node::detail::PreparedStatement unfinished;
+    SUBCASE("a lack of memory") {
+        change = [](Sql&) { throw std::bad_alloc(); };
+    }
+    SUBCASE("a ReplicaFault") {
+        change = [](Sql&) { throw ReplicaFault("as asked"); };
+    }
+    SUBCASE("a transaction that a read has left open") { store.value("BEGIN"); }
+    SUBCASE("a statement that a read has left unfinished") {
+        sqlite3_stmt* statement = nullptr;
+        sqlite3_prepare_v2(store.db().handle(), "SELECT * FROM t", -1, &statement, nullptr);
+        unfinished.reset(statement);
+        REQUIRE(sqlite3_step(statement) == SQLITE_ROW);
+    }
+    CHECK_THROWS(store.submit(
+        [&](const NodeApplyContext& context) { CHECK_THROWS(store.write(context, change)); }));
+    CHECK(store.position() == "");
+}
