@@ -33,7 +33,8 @@ read_together(service tests/node/service/ledger tests/node/service/json_types te
 read_together(node_benchmarks
               tests/bench/node/idle tests/bench/node/node tests/bench/node/overload_node tests/bench/node/large
               examples/rocks_store/main tests/examples/stores/rocks_store_check tests/examples/stores/rocks_store_adapter
-              tests/examples/stores/rocks_store_habits)
+              tests/examples/stores/rocks_store_habits tests/examples/stores/rocks_store_commands
+              tests/examples/stores/rocks_store_host_errors tests/examples/stores/rocks_store_wal tests/examples/stores/rocks_volume)
 set(compat tests/compat/programs)
 read_together(compat ${compat}/all_types ${compat}/auction ${compat}/bank ${compat}/file_storage ${compat}/ledger ${compat}/notes
               ${compat}/receipts)

@@ -18,6 +18,7 @@ endfunction()
 
 if(TARGET little_raft_rocks_store)
     little_raft_add_store_tests(rocks_store little_raft::node_rocksdb)
+    target_sources(rocks_store_check PRIVATE rocks_store_commands.cpp rocks_store_host_errors.cpp rocks_store_wal.cpp)
     # Its disk replaces functions that sanitizers replace too.
     add_executable(rocks_power rocks_power.cpp "${PROJECT_SOURCE_DIR}/tests/support/broken_disk.cpp")
     target_link_libraries(rocks_power PRIVATE little_raft::node_rocksdb little_raft_test_main ${CMAKE_DL_LIBS})
@@ -25,6 +26,14 @@ if(TARGET little_raft_rocks_store)
     foreach(name IN LISTS cases)
         little_raft_add_test(rocks_store.${name} rocks_store rocks_power.cpp CASE ${name} LABELS no_sanitizers WAITS
                              DEPENDS rocks_power COMMAND rocks_power --test-case=${name})
+    endforeach()
+    add_executable(rocks_volume rocks_volume.cpp)
+    target_link_libraries(rocks_volume PRIVATE little_raft::node_rocksdb little_raft_test_main)
+    little_raft_find_cases(cases rocks_volume.cpp)
+    foreach(name IN LISTS cases)
+        little_raft_add_test(rocks_store.${name} rocks_store rocks_volume.cpp CASE ${name} WAITS
+                             DEPENDS rocks_volume COMMAND rocks_volume --test-case=${name})
+        set_tests_properties(rocks_store.${name} PROPERTIES SKIP_RETURN_CODE 77)
     endforeach()
     # A sanitizer's checks of virtual calls need RTTI.
     little_raft_add_test(rocks_store.without_rtti rocks_store rocks_without_rtti.py LABELS no_sanitizers
