@@ -1,4 +1,5 @@
 // Commands that fail on NodeRocksDb: each fails alike on all replicas, and stops none of them.
+#include <rocksdb/cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/merge_operator.h>
 
@@ -17,7 +18,7 @@ using testing::Random;
 const std::vector<std::string> family_names{"default", "merged", "reversed", "unknown"};
 
 struct Operation {
-    enum Kind { put, erase, erase_range, merge, parse_number } kind = put;
+    enum Kind { put, erase, erase_once, erase_range, merge, parse_number } kind = put;
     std::string family, key, value;
 };
 
@@ -55,6 +56,7 @@ struct Interpreter : NodeRocksDb {
         rocksdb::ColumnFamilyHandle* target = family(name);
         if (kind == Operation::put) batch.Put(target, key, value);
         if (kind == Operation::erase) batch.Delete(target, key);
+        if (kind == Operation::erase_once) batch.SingleDelete(target, key);
         if (kind == Operation::erase_range) batch.DeleteRange(target, key, value);
         if (kind == Operation::merge) batch.Merge(target, key, value);
         if (kind == Operation::parse_number) {
@@ -88,7 +90,7 @@ std::string draw_text(Random& random) {
 Script draw_script(Random& random) {
     Script script{.operations = {}, .style = static_cast<Script::Style>(random.below(3))};
     for (std::uint64_t count = random.below(4); count > 0; --count)
-        script.operations.push_back({static_cast<Operation::Kind>(random.below(5)),
+        script.operations.push_back({static_cast<Operation::Kind>(random.below(6)),
                                      family_names[random.index(random.one_in(5) ? 4 : 3)],
                                      draw_text(random), draw_text(random)});
     return script;
@@ -106,6 +108,7 @@ bool predict(const Operation& operation, Contents& model) {
             model[place] = operation.value;
             return true;
         case Operation::erase:
+        case Operation::erase_once:
             model.erase(place);
             return true;
         case Operation::erase_range:
@@ -143,6 +146,12 @@ std::string outcome_of(Node<Interpreter>& replica, const Script& script) {
     }
 }
 
+NodeApplyContext at_cluster_version_5(std::uint64_t number) {
+    NodeApplyContext context = command_number(number);
+    context.cluster_version = node::detail::version_of_sequences;
+    return context;
+}
+
 }  // namespace
 
 TEST_CASE("no command stops a replica on RocksDB, or makes it diverge") {
@@ -169,7 +178,7 @@ TEST_CASE("no command stops a replica on RocksDB, or makes it diverge") {
 TEST_CASE("a batch that RocksDB would refuse writes nothing, and is the command's fault") {
     Opened<Interpreter> machine;
     const auto write_with = [&](std::uint64_t number, const Operation& last) {
-        machine.write(command_number(number), [&](rocksdb::WriteBatch& batch) {
+        machine.write(at_cluster_version_5(number), [&](rocksdb::WriteBatch& batch) {
             batch.PutLogData("a note");
             batch.SingleDelete(machine.family("merged"), "other");
             batch.PutEntity(machine.family("reversed"), "entity", {{"column", "1"}});
@@ -186,4 +195,70 @@ TEST_CASE("a batch that RocksDB would refuse writes nothing, and is the command'
     machine.open(machine.path);
     CHECK(machine.position() == "ab:1");
     CHECK(machine.contents().size() == 1);
+}
+
+TEST_CASE("SingleDelete deletes a key that was written twice, or was deleted before") {
+    Opened<NodeRocksDb> machine;
+    std::uint64_t number = 0;
+    const auto write_and_flush = [&](const std::function<void(rocksdb::WriteBatch&)>& change) {
+        machine.write(command_number(++number), change);
+        REQUIRE(machine.db().Flush({}).ok());
+    };
+    write_and_flush([](auto& batch) {
+        batch.Put("a", "old");
+        batch.Put("b", "old");
+    });
+    write_and_flush([](auto& batch) {
+        batch.Put("a", "new");
+        batch.Put("b", "new");
+        batch.SingleDelete("a");
+        const rocksdb::Slice part("b");
+        batch.SingleDelete(rocksdb::SliceParts(&part, 1));
+    });
+    CHECK((!machine.get("a") && !machine.get("b")));
+    write_and_flush([](auto& batch) {
+        batch.Delete("c");
+        batch.SingleDelete("c");
+    });
+}
+
+TEST_CASE("SingleDelete reaches RocksDB only before cluster version 6") {
+    Opened<NodeRocksDb> machine;
+    const auto stays = [](rocksdb::WriteBatch& batch) {
+        batch.SingleDelete("a");
+        return batch.HasSingleDelete();
+    };
+    CHECK(machine.write(at_cluster_version_5(1), stays));
+    CHECK(!machine.write(command_number(2), stays));
+
+    rocksdb::WriteBatch prepared;
+    prepared.SingleDelete("b");
+    const auto copy = [&](rocksdb::WriteBatch& batch) { batch = prepared; };
+    CHECK_NOTHROW(machine.write(at_cluster_version_5(3), copy));
+    CHECK_THROWS_AS(machine.write(command_number(4), copy), node::detail::CommandError);
+}
+
+TEST_CASE("a row cache and in-place updates do not affect DeleteRange") {
+    Opened<NodeRocksDb> machine({.configure = [](rocksdb::Options& options) {
+        options.row_cache = rocksdb::NewLRUCache(1 << 20);
+        options.inplace_update_support = true;
+        options.allow_concurrent_memtable_write = false;
+    }});
+    machine.write(command_number(1), [](auto& batch) { batch.Put("k", "1"); });
+    machine.write(command_number(2), [](auto& batch) { batch.DeleteRange("a", "z"); });
+    machine.write(command_number(3), [](auto& batch) { batch.Put("k", "2"); });
+    CHECK(machine.get("k").value_or("none") == "2");
+    CHECK(!machine.db().GetDBOptions().row_cache);
+}
+
+TEST_CASE("a callback for in-place updates is refused") {
+    const Scratch scratch;
+    NodeRocksDb machine({.configure = [](rocksdb::Options& options) {
+        options.inplace_update_support = true;
+        options.allow_concurrent_memtable_write = false;
+        options.inplace_callback = [](char*, std::uint32_t*, rocksdb::Slice, std::string*) {
+            return rocksdb::UPDATE_FAILED;
+        };
+    }});
+    CHECK_THROWS_AS(machine.open(scratch.path), node::detail::UnsafeDatabaseSettings);
 }

@@ -218,6 +218,35 @@ TEST_CASE("an empty range in DeleteRange leaves no hole") {
     CHECK(machine.position() == "ab:2");
 }
 
+TEST_CASE("an empty range leaves no hole if its command fills the memtable") {
+    constexpr std::size_t memtable_bytes = 64 << 10;
+    Opened<NodeRocksDb> machine(
+        {.configure = [](rocksdb::Options& options) { options.write_buffer_size = memtable_bytes; },
+         .position_key = "at"});
+    machine.write(command_number(1), [](auto& batch) {
+        batch.Put("a", std::string(2 * memtable_bytes, 'x'));
+        batch.DeleteRange("a", "a");
+    });
+    machine.write(command_number(2), [](auto&) {});
+    wait_until([&] { return wal_sizes(machine.path).size() == 1; });
+    machine.close();
+    machine.open(machine.path);
+    CHECK(machine.position() == "ab:2");
+}
+
+TEST_CASE("an empty range leaves no hole at the end of an import") {
+    Opened<NodeRocksDb> machine;
+    machine.write({}, [](auto& batch) {
+        batch.Put("a", "1");
+        const rocksdb::Slice part("a");
+        batch.DeleteRange(rocksdb::SliceParts(&part, 1), rocksdb::SliceParts(&part, 1));
+    });
+    machine.write(command_number(1), [](auto&) {});
+    machine.close();
+    machine.open(machine.path);
+    CHECK(machine.position() == "ab:1");
+}
+
 TEST_CASE("a database that does not open for another reason is not discarded") {
     Opened<NodeRocksDb> machine;
     machine.write(command_number(1), [](auto& batch) { batch.Put("a", "1"); });

@@ -14,7 +14,7 @@ namespace little_raft::node::detail {
 /// then refuses all further writes, so the batch must be checked before.
 ///
 /// The check depends only on options that define the meaning of the data. An operation that fails
-/// because of tuning, as DeleteRange does with a row cache, may succeed on other replicas.
+/// because of tuning, as DeleteRange does in plain tables, may succeed on other replicas.
 class RocksBatchCheck {
  public:
     void add_family(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
@@ -22,18 +22,17 @@ class RocksBatchCheck {
                                       .can_merge = db.GetOptions(family).merge_operator != nullptr};
     }
 
-    struct Findings {
-        bool has_empty_range = false;
-    };
-
     /// Throws CommandError if the batch is invalid.
-    Findings inspect(const rocksdb::WriteBatch& batch) const {
-        if (!batch.HasDeleteRange() && !batch.HasMerge()) return {};
+    void require_valid(const rocksdb::WriteBatch& batch, std::uint64_t cluster_version) const {
+        // The adapter's own batch has none; see rocks_batch.hpp.
+        if (cluster_version >= version_of_strict_commands && batch.HasSingleDelete())
+            throw CommandError(
+                "a batch that is copied into write() must use Delete instead of SingleDelete");
+        if (!batch.HasDeleteRange() && !batch.HasMerge()) return;
         Inspector inspector(families_);
         // An operation or a column family that the inspector does not know is left to RocksDB.
         batch.Iterate(&inspector).PermitUncheckedError();
         if (inspector.problem) throw CommandError(inspector.problem);
-        return inspector.findings;
     }
 
  private:
@@ -52,9 +51,8 @@ class RocksBatchCheck {
         Status DeleteRangeCF(std::uint32_t id, const Slice& begin, const Slice& end) override {
             const auto family = families.find(id);
             if (family == families.end()) return {};
-            const int order = family->second.comparator->CompareWithoutTimestamp(begin, end);
-            if (order > 0) problem = "the end of the range in DeleteRange sorts before its start";
-            if (order == 0) findings.has_empty_range = true;
+            if (family->second.comparator->CompareWithoutTimestamp(begin, end) > 0)
+                problem = "the end of the range in DeleteRange sorts before its start";
             return {};
         }
         Status MergeCF(std::uint32_t id, const Slice&, const Slice&) override {
@@ -77,7 +75,6 @@ class RocksBatchCheck {
 
         const Families& families;
         const char* problem = nullptr;
-        Findings findings;
     };
 
     Families families_;

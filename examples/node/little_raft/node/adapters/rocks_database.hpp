@@ -23,8 +23,9 @@ namespace little_raft {
 /// What the constructor of NodeRocksDb takes.
 struct NodeRocksDbSettings {
     /// Changes the options before the database opens. `atomic_flush` stays on, and the adapter
-    /// decides the place, the format and the recovery mode of the write-ahead log. Compaction
-    /// filters and FIFO compaction are refused.
+    /// decides the place, the format and the recovery mode of the write-ahead log. The row cache
+    /// and in-place updates stay off. Compaction filters, FIFO compaction and `inplace_callback`
+    /// are refused.
     std::function<void(rocksdb::Options&)> configure = {};
     /// The column families besides the default family. Missing families are created.
     std::vector<std::string> families = {};
@@ -78,8 +79,8 @@ class RocksDatabase {
     RocksDatabase(const RocksDatabase&) = delete;
 
     /// Throws CommandError if every replica would fail to write the batch.
-    RocksBatchCheck::Findings inspect(const rocksdb::WriteBatch& batch) const {
-        return batch_check_.inspect(batch);
+    void require_valid(const rocksdb::WriteBatch& batch, std::uint64_t cluster_version) const {
+        batch_check_.require_valid(batch, cluster_version);
     }
 
     /// Writes the batch together with the position, unless that is empty.
@@ -172,6 +173,7 @@ class RocksDatabase {
                                           [&](auto& own) { settings.configure_family(name, own); });
         }
         require_neutral_compactions(family);
+        turn_off_inplace_updates(family);
         gate_.install(family.options);
         return family;
     }

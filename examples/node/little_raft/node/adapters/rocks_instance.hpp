@@ -13,10 +13,12 @@
 
 namespace little_raft::node::detail {
 
-// Release builds of RocksDB have no RTTI, so the adapter's WalFilter and WriteBatch::Handler link
+// Release builds of RocksDB have no RTTI, so the adapter's classes that derive from RocksDB's link
 // only if the references to the type_info of their bases are weak. Nothing reads that type_info.
+// Link-time optimization ignores these directives.
 __asm__(
     ".weak _ZTIN7rocksdb12CustomizableE\n"
+    ".weak _ZTIN7rocksdb10WriteBatchE\n"
     ".weak _ZTIN7rocksdb10WriteBatch7HandlerE");
 
 inline void require_ok(const rocksdb::Status& status) {

@@ -84,6 +84,8 @@ void set_required_options(auto& options) {
     options.wal_compression = rocksdb::kNoCompression;
     if constexpr (requires { options.track_and_verify_wals; })
         options.track_and_verify_wals = false;
+    // RocksDB does not support DeleteRange with a row cache, and later releases fail the write.
+    options.row_cache = nullptr;
 }
 
 /// Safety: replicas compact at different times, so a compaction must not change the data.
@@ -96,6 +98,17 @@ inline void require_neutral_compactions(const rocksdb::ColumnFamilyDescriptor& f
         (has_filter ? "a compaction filter" : "FIFO compaction") +
         ", which would make the replicas diverge, because they compact at different times: remove "
         "it from NodeRocksDbSettings, and expire keys with a timer instead");
+}
+
+/// Safety: a value that is updated in place keeps its old sequence number, so an earlier
+/// DeleteRange hides it, but only on the replicas that have not flushed in the meantime.
+inline void turn_off_inplace_updates(rocksdb::ColumnFamilyDescriptor& family) {
+    if (family.options.inplace_update_support && family.options.inplace_callback)
+        throw UnsafeDatabaseSettings(
+            "the column family '" + family.name +
+            "' uses inplace_callback, but in-place updates can make the replicas diverge: remove "
+            "it from NodeRocksDbSettings, and compute the new value in apply instead");
+    family.options.inplace_update_support = false;
 }
 
 }  // namespace little_raft::node::detail
