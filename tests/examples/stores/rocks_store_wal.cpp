@@ -187,6 +187,24 @@ TEST_CASE("a WAL that has lost its first block is not replayed") {
     }
 }
 
+TEST_CASE("a WAL that has lost only its first write is not replayed") {
+    for (const bool has_tables : {false, true}) {
+        Opened<NodeRocksDb> machine;
+        if (has_tables) {
+            machine.node_store_position(command_number(1));
+            machine.checkpoint(Scratch().path / "copy");
+        }
+        machine.node_store_position(command_number(2));
+        machine.close();
+        const fs::path first = machine.path / wal_sizes(machine.path).rbegin()->first;
+        machine.open(machine.path);
+        machine.node_store_position(command_number(3));
+        machine.close();
+        fs::resize_file(first, 0);
+        CHECK_THROWS_AS(machine.open(machine.path), DatabaseNeedsRebuild);
+    }
+}
+
 TEST_CASE("a database whose manifest tracks its WAL opens") {
     const Scratch scratch;
     {

@@ -50,6 +50,7 @@ class Volume {
 };
 
 struct Pages : NodeRocksDb {
+    using NodeRocksDb::NodeRocksDb;
     void append(std::uint64_t bytes) {
         constexpr std::size_t page_bytes = 5000;
         for (const std::uint64_t end = count + bytes / page_bytes; count < end;)
@@ -59,6 +60,16 @@ struct Pages : NodeRocksDb {
     }
     std::uint64_t count = 0;
 };
+
+void check_lack_of_room(Pages& pages, const fs::path& directory) {
+    try {
+        pages.checkpoint(directory);
+        FAIL("the checkpoint fits");
+    } catch (const std::exception& failure) {
+        CHECK(node::detail::is_lack_of_room(failure));
+        CHECK(node::detail::may_pass(failure));
+    }
+}
 
 }  // namespace
 
@@ -99,6 +110,10 @@ TEST_CASE("wal_reserve_leaves_most_of_the_free_space") {
     CHECK(volume.free_bytes() > 6 * mib);
     pages.close();
     CHECK(volume.free_bytes() > 7 * mib);
+    // RocksDB itself truncates only a file to which it has written.
+    pages.open(volume.state);
+    pages.close();
+    CHECK(volume.free_bytes() > 7 * mib);
 }
 
 TEST_CASE("checkpoint_reports_a_lack_of_room") {
@@ -107,14 +122,25 @@ TEST_CASE("checkpoint_reports_a_lack_of_room") {
     pages.open(volume.state);
     pages.append(6 * mib);
     volume.leave_free(4 * mib);
-    try {
-        pages.checkpoint(volume.path / "copy");
-        FAIL("the memtables fit");
-    } catch (const std::exception& failure) {
-        CHECK(node::detail::is_lack_of_room(failure));
-        CHECK(node::detail::may_pass(failure));
-    }
+    check_lack_of_room(pages, volume.path / "copy");
     pages.append(mib);
+    volume.leave_free(20 * mib);
+    pages.checkpoint(volume.path / "copy");
+}
+
+TEST_CASE("checkpoint_reports_that_level_0_cannot_be_compacted") {
+    const Volume volume;
+    Pages pages({.configure = [](rocksdb::Options& options) {
+        options.compression = rocksdb::kNoCompression;
+        options.level0_slowdown_writes_trigger = options.level0_file_num_compaction_trigger = 4;
+    }});
+    pages.open(volume.state);
+    for (const char* name : {"first", "second"}) {
+        pages.append(3 * mib);
+        pages.checkpoint(volume.path / name);
+    }
+    volume.leave_free(4 * mib);
+    check_lack_of_room(pages, volume.path / "copy");
     volume.leave_free(20 * mib);
     pages.checkpoint(volume.path / "copy");
 }
