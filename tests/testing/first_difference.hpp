@@ -19,8 +19,8 @@
 
 #include "comparable.hpp"
 #include "likeness.hpp"
-#include "little_raft.hpp"
 #include "printed.hpp"
+#include "supported_header.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -49,10 +49,6 @@ inline testing::NodeCheck check_database(const Subject& subject,
         "{} lists of commands from seed {}, with {} kills; {} killed databases were empty{}",
         settings.rounds, settings.seed, kills, empty,
         empty > 0 ? ", which proves nothing about them" : ""));
-    if (subject.find_warning) {
-        const std::string warning = subject.find_warning(DatabaseCopy(subject).instance);
-        if (!warning.empty()) add_warning(check, warning);
-    }
     return check;
 }
 
