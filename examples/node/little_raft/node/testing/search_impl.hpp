@@ -45,11 +45,10 @@ inline testing::NodeCheck check_database(const Subject& subject,
                 "All databases were empty after being killed, so the check could not confirm "
                 "that the position is stored atomically. Turn on the database's write-ahead "
                 "log in the state machine's member function void node_keep_writes_for_test()."};
-    testing::NodeCheck check = alone.with_coverage(fmt::format(
+    return alone.with_coverage(fmt::format(
         "{} lists of commands from seed {}, with {} kills; {} killed databases were empty{}",
         settings.rounds, settings.seed, kills, empty,
         empty > 0 ? ", which proves nothing about them" : ""));
-    return check;
 }
 
 // NOLINTNEXTLINE(misc-definitions-in-headers): it is inline, or one source file includes it.
