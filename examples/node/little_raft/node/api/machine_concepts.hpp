@@ -32,8 +32,8 @@ decltype(auto) call_apply(M& machine, const typename M::Command& command,
 }
 
 template <class M>
-concept IsOnAdapter = requires(const M& m) {
-    { m.node_command_faults() } -> std::same_as<CommandFaults&>;
+concept IsOnAdapter = requires(const M& machine) {
+    { machine.node_command_faults() } -> std::same_as<CommandFaults&>;
 };
 
 /// Has an adapter record the errors of its host, for as long as the result lives.
