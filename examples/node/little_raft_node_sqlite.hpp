@@ -72,8 +72,11 @@ class NodeSqlite {
     }
     /// Tells the errors of a command from those of the host.
     node::detail::CommandFaults& node_command_faults() const { return session().faults(); }
+    /// Undoes the pragmas of a command or timer that has ended with an exception.
+    void node_restore_settings() { session().restore_pragmas(); }
     /// Stores the position of a command, timer or migration that has written nothing.
     void node_store_position(const NodeApplyContext& context) {
+        session().notice_raw_failure();
         node_command_faults().rethrow_host_error();
         if (position_.text() != context.position()) write(context, [](NodeSqliteConnection&) {});
     }

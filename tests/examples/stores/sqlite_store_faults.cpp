@@ -4,6 +4,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <fstream>
 
 #include "sqlite_scripts.hpp"
 
@@ -367,5 +368,118 @@ TEST_CASE("what concerns one replica alone stops it, even if apply catches it") 
     }
     CHECK_THROWS(store.submit(
         [&](const NodeApplyContext& context) { CHECK_THROWS(store.write(context, change)); }));
+    CHECK(store.position() == "");
+}
+
+TEST_CASE("a failure of the host stops the replica even if a kept handle meets it") {
+    Opened<Delegating> store({.schema = "CREATE TABLE t (a)"});
+    sqlite3* kept = store.db().handle();
+    int code = SQLITE_CORRUPT;
+    const auto report = [](sqlite3_context* call, int, sqlite3_value**) {
+        sqlite3_result_error_code(call, *static_cast<int*>(sqlite3_user_data(call)));
+    };
+    sqlite3_create_function(kept, "fail", 0, SQLITE_UTF8, &code, report, nullptr, nullptr);
+    const auto fail = [&] { sqlite3_exec(kept, "SELECT fail()", nullptr, nullptr, nullptr); };
+    const auto fail_and_throw = [&](const auto&) {
+        fail();
+        throw std::range_error("cannot read");
+    };
+
+    fail();  // This one concerns only a read.
+    CHECK(!store.submit([](const NodeApplyContext&) {}).threw);
+    std::function<void(const NodeApplyContext&)> work = fail_and_throw;
+    SUBCASE("outside write()") {}
+    SUBCASE("inside write()") {
+        code = SQLITE_NOMEM;
+        work = [&](const NodeApplyContext& context) { store.write(context, fail_and_throw); };
+    }
+    SUBCASE("before another statement") {
+        work = [&](const NodeApplyContext& context) {
+            store.write(context, [&](Sql& sql) {
+                fail();
+                sql.run_script("INSERT INTO t VALUES (1)");
+            });
+        };
+    }
+    CHECK_THROWS_WITH(store.submit(work), doctest::Contains(sqlite3_errstr(code)));
+    CHECK(store.position() == "ab:1");
+}
+
+TEST_CASE("a rollback through handle() fails only the command if the data has caused it") {
+    Opened<Delegating> store({.schema = "CREATE TABLE t (a NOT NULL)"});
+    const auto run_raw = [&](const char* statement, bool is_interrupted) {
+        return store.submit([&](const NodeApplyContext& context) {
+            store.write(context, [&](Sql& sql) {
+                const auto interrupt = [](sqlite3_context* call, int, sqlite3_value**) {
+                    sqlite3_result_error_code(call, SQLITE_INTERRUPT);
+                };
+                if (is_interrupted)
+                    sqlite3_create_function(sql.handle(), "abs", 1, SQLITE_UTF8, nullptr, interrupt,
+                                            nullptr, nullptr);
+                sqlite3_exec(sql.handle(), statement, nullptr, nullptr, nullptr);
+            });
+        });
+    };
+    CHECK(run_raw("INSERT OR ROLLBACK INTO t VALUES (NULL)", false).threw);
+    CHECK_THROWS_AS(run_raw("INSERT INTO t VALUES (abs(1))", true), ReplicaFault);
+    CHECK(store.position() == "ab:1");
+}
+
+TEST_CASE("a failure of the host on a connection of the machine's own stops the replica") {
+    Opened<Delegating> store({.schema = ""});
+    const Scratch other;
+    std::ofstream(other.path / "damaged") << std::string(4096, 'x');
+    for (const char* file : {"missing", "damaged"})
+        CHECK_THROWS_AS(store.submit([&](const NodeApplyContext&) {
+            Sql(other.path / file, SQLITE_OPEN_READONLY).value("SELECT * FROM sqlite_master");
+        }),
+                        ReplicaFault);
+    CHECK(store.position() == "");
+}
+
+TEST_CASE("a command that throws leaves no pragma behind, which a restart would forget") {
+    Opened<Delegating> store(
+        {.configure = [](Sql& sql) { sql.run("PRAGMA recursive_triggers = ON"); }});
+    const auto settings = [&] {
+        return store.value("SELECT 'a' LIKE 'A'") + store.value("PRAGMA recursive_triggers") +
+               store.value("PRAGMA ignore_check_constraints") + store.value("PRAGMA query_only") +
+               store.value("PRAGMA legacy_alter_table");
+    };
+    store.value("PRAGMA legacy_alter_table = ON");
+    const auto change_and_fail = [&](const NodeApplyContext& context) {
+        store.run(context.number,
+                  "PRAGMA case_sensitive_like = ON; PRAGMA recursive_triggers = OFF;"
+                  "PRAGMA ignore_check_constraints = ON; PRAGMA query_only = ON; no SQL");
+    };
+    for (int round = 0; round < 2; ++round) {
+        CHECK(store.submit(change_and_fail).threw);
+        CHECK(settings() == "11001");
+    }
+}
+
+TEST_CASE("a failed checkpoint after a commit does not stop the replica") {
+    FailingDisk disk;
+    disk.attach();
+    Opened<Delegating> store({.schema = "CREATE TABLE t (a)", .configure = [](Sql& sql) {
+                                  sql.run("PRAGMA wal_autocheckpoint = 1");
+                              }});
+    // The commit writes to the WAL from the cache, so only the checkpoint reads.
+    const auto insert = [&](const NodeApplyContext& context) {
+        store.write(context, [&](Sql& sql) {
+            sql.run("INSERT INTO t VALUES (1)");
+            disk.fail_after(FailingDisk::reads, 0);
+        });
+    };
+    CHECK(!store.submit(insert).threw);
+    CHECK(disk.repair());
+    CHECK(store.value("SELECT count(*) FROM t") == "1");
+}
+
+TEST_CASE("a file that cannot be opened stops the replica, even through handle()") {
+    Opened<Delegating> store({.schema = ""});
+    const std::string attach = "ATTACH '" + (store.path / "missing" / "file").string() + "' AS a";
+    CHECK_THROWS(store.submit([&](const NodeApplyContext&) {
+        sqlite3_exec(store.db().handle(), attach.c_str(), nullptr, nullptr, nullptr);
+    }));
     CHECK(store.position() == "");
 }

@@ -95,13 +95,16 @@ TEST_CASE("the largest rowid is refused, however a command stores it") {
 }
 
 TEST_CASE("a table that got the largest rowid earlier takes no rows until that row is gone") {
-    Store store({.schema = "CREATE TABLE t (a); CREATE TABLE other (a)"});
+    Store store({.schema = "CREATE TABLE t (a UNIQUE); CREATE TABLE other (a)"});
     store.cluster_version = 5;
-    REQUIRE(store.submit("INSERT INTO t (rowid) VALUES (" + largest + ")") == "done");
+    REQUIRE(store.submit("INSERT INTO t (rowid, a) VALUES (" + largest + ", 7)") == "done");
     store.cluster_version = 6;
     SUBCASE("in the same process") {}
     SUBCASE("after a restart") { store.restart(); }
     check_mentions(store.submit("INSERT INTO t VALUES (1)"), "at random");
+    check_mentions(store.submit("REPLACE INTO t VALUES (7)"), "at random");
+    check_mentions(store.submit("DELETE FROM t; no SQL"), "syntax");
+    check_mentions(store.submit("REPLACE INTO t VALUES (7)"), "at random");
     CHECK(store.submit("INSERT INTO other VALUES (1)") == "done");
     CHECK(store.submit("UPDATE t SET rowid = 1; INSERT INTO t VALUES (1)") == "done");
 }
@@ -138,6 +141,54 @@ TEST_CASE("a limit on pages, and an update hook of the user's, are refused") {
     store.cluster_version = 5;
     CHECK(store.submit(limit) == "done");
     CHECK_THROWS_WITH(store.submit("INSERT INTO t (a) VALUES (zeroblob(1e6))"), Contains("full"));
+}
+
+TEST_CASE("a mistake in the settings is not blamed on the database's files") {
+    const auto running = [](const char* pragma) {
+        return NodeSqliteSettings{.configure = [pragma](Sql& sql) { sql.run(pragma); }};
+    };
+    const auto set_hook = [](Sql& sql) { sqlite3_update_hook(sql.handle(), nullptr, nullptr); };
+    for (const NodeSqliteSettings& settings :
+         std::vector<NodeSqliteSettings>{running("PRAGMA max_page_count = 100"),
+                                         running("PRAGMA locking_mode = EXCLUSIVE"),
+                                         {.configure = set_hook},
+                                         {.schema = "PRAGMA max_page_count = 100"},
+                                         {.schema = "PRAGMA foreign_keys = ON"},
+                                         {.schema = "CREATE TABLE t AS SELECT random()"},
+                                         {.schema = "no SQL"}})
+        CHECK_THROWS_AS(open_with(settings), node::detail::UnsafeDatabaseSettings);
+}
+
+TEST_CASE("next_timer follows the rules of the entry that may fire the timer") {
+    struct Alarm : Store {
+        using Store::Store;
+        std::optional<std::chrono::system_clock::time_point> next_timer() const {
+            return std::chrono::system_clock::from_time_t(db().value<int>(query).value());
+        }
+        static void on_timer(const NodeApplyContext&) {}
+        std::string query;
+    } alarm({.schema = ""});
+    const auto check = [&](const char* query, std::uint64_t cluster_version) {
+        alarm.query = query;
+        return node::detail::service_of(alarm).check_timer(
+            {.number = 1,
+             .time = std::chrono::system_clock::from_time_t(9),
+             .cluster_version = cluster_version});
+    };
+    CHECK((check("SELECT 4294967297", 5).due == std::chrono::system_clock::from_time_t(1)));
+    CHECK(check("SELECT 4294967297", 6).answer.threw);
+    CHECK((check("SELECT unixepoch()", 6).due == std::chrono::system_clock::from_time_t(9)));
+    check_mentions(check("SELECT unixepoch('2020-01-01', 'utc')", 6).answer.bytes, "time zone");
+}
+
+TEST_CASE("a command's refusal of the time zone does not reach other threads") {
+    Store store({.schema = ""});
+    const auto command = store.node_enter_command(store.next());
+    std::string error;
+    std::thread([&] {
+        error = other_error_of([] { Sql(":memory:").value("SELECT date('now', 'localtime')"); });
+    }).join();
+    CHECK(error == "no error");
 }
 
 TEST_CASE("a cached statement sees each change of the schema") {

@@ -416,3 +416,21 @@ TEST_CASE("state_tells_the_machine_the_cluster_version_of_each_entry") {
     site.submit({{"b"}});
     CHECK(site.context.cluster_version == 6);
 }
+
+TEST_CASE("state_checks_and_fires_a_timer_at_the_cluster_version_of_its_entry") {
+    std::uint64_t checked_at = 0;
+    Answer outcome;
+    const auto check_timer = [&](const NodeApplyContext& context) {
+        checked_at = context.cluster_version;
+        return TimerCheck{WallTime(), outcome};
+    };
+    ScriptedState site({.adapt = [&](Service& service) { service.check_timer = check_timer; }});
+    site.begin_cluster(5);
+    CHECK(site.tick(1s) == "timer@4000001 ");
+    CHECK(checked_at == 5);
+    CHECK(site.context.cluster_version == 5);
+
+    outcome = {.bytes = "why", .threw = true};
+    CHECK(site.tick(2s) == "");
+    CHECK(site.log.count("on_timer threw") == 1);
+}

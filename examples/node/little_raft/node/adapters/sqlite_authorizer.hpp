@@ -28,6 +28,7 @@ class SqliteAuthorizer {
     ~SqliteAuthorizer() { sqlite3_set_authorizer(connection_, nullptr, nullptr); }
 
     bool refuses_page_limit = true;
+    bool has_seen_pragma = true;  ///< It becomes true at each pragma that has a value.
 
     void on_committed() { may_defer_keys_ = false; }
 
@@ -51,6 +52,7 @@ class SqliteAuthorizer {
         self.has_authorized_ = true;
         if (may_change_schema(action)) self.cache_.invalidate();
         if (action != SQLITE_PRAGMA || !value) return SQLITE_OK;
+        self.has_seen_pragma = true;
         if (sqlite3_stricmp(name, "defer_foreign_keys") == 0) self.may_defer_keys_ = true;
         const char* refusal = self.refusal_of_pragma(name, value);
         if (refusal) self.refusal_ = refusal;

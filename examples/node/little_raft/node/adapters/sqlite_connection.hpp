@@ -99,6 +99,8 @@ class NodeSqliteConnection {
         sqlite3* opened = nullptr;
         const int code = sqlite3_open_v2(file.c_str(), &opened, flags, vfs);
         connection_.reset(opened, sqlite3_close_v2);
+        if (code != SQLITE_OK)
+            node::detail::SqliteFileWatch::throw_if_in_command(node::detail::last_error(opened));
         node::detail::require_ok(opened, code);
         sqlite3_busy_timeout(opened, lock_wait_ms);
     }

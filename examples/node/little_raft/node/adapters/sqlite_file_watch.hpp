@@ -23,6 +23,12 @@ class SqliteFileWatch {
 
     static bool is_active() { return faults_ != nullptr; }
 
+    /// For a failure of the host on any other connection. An ordinary exception would pass for the
+    /// error of the command that this thread is running.
+    static void throw_if_in_command(const std::string& error) {
+        if (is_active()) throw ReplicaFault(error);
+    }
+
     static int file_bytes(const sqlite3_vfs& base) {
         return static_cast<int>(sizeof(Front)) + base.szOsFile;
     }

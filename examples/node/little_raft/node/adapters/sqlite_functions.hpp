@@ -53,7 +53,7 @@ class DeterministicSql {
                                       nullptr, nullptr);
         if (is_local_failure(connection, code)) require_ok(connection, code);
         if (!probe.take_refusal())
-            throw std::runtime_error(
+            throw UnsafeDatabaseSettings(
                 "NodeSqlite requires SQLite 3.38 or later, built without SQLITE_UNTESTABLE and "
                 "SQLITE_OMIT_LOCALTIME");
     }

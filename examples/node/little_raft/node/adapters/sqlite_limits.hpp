@@ -2,10 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_SQLITE_LIMITS_HPP
 #define LITTLE_RAFT_NODE_SQLITE_LIMITS_HPP
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <set>
 #include <vector>
 
@@ -44,6 +42,10 @@ inline bool has_run_out_of_rowids(sqlite3* connection) {
                 .empty();
 }
 
+struct SqliteHookFault : ReplicaFault {
+    using ReplicaFault::ReplicaFault;
+};
+
 /// Once a table has the largest rowid, SQLite picks further rowids at random. This finds a
 /// transaction that stores that rowid, or that inserts into a table that has it from earlier.
 class SqliteRowidGuard {
@@ -56,22 +58,32 @@ class SqliteRowidGuard {
 
     void begin_transaction() {
         if (sqlite3_update_hook(connection_, on_change, this) != this)
-            throw ReplicaFault(
+            throw SqliteHookFault(
                 "NodeSqlite needs the connection's update hook; use a temporary trigger or "
                 "sqlite3_preupdate_hook instead");
         inserted_into_.clear();
         // A transaction without this check, such as an import, may have committed that rowid.
-        if (std::exchange(is_violated_, false) || !is_in_database_) is_in_database_ = search();
+        if (!std::exchange(is_violated_, false) && !may_be_in_database_) return;
+        may_be_in_database_ = true;  // The search may throw.
+        tables_with_it_ = search();
+        may_be_in_database_ = !tables_with_it_.empty();
     }
 
     /// Throws for the rest of the transaction, because a statement cannot be undone by itself.
     void check() {
+        // The statement itself may have deleted that row, as REPLACE does after picking a rowid.
         for (const std::string& table : std::exchange(inserted_into_, {}))
-            is_violated_ |= is_in_table(table);
+            is_violated_ |= tables_with_it_.contains(table) || is_in_table(table);
         if (is_violated_)
             throw NodeSqliteConstraint(
                 "the rowid 9223372036854775807 must not be stored, and a table that already has it "
                 "takes no new rows, because SQLite would pick their rowids at random");
+    }
+
+    /// Called after a statement, so that the next one may insert where that row is gone.
+    void forget_cleared_tables() {
+        if (sqlite3_get_autocommit(connection_) != 0) return;
+        std::erase_if(tables_with_it_, [this](const auto& table) { return !is_in_table(table); });
     }
 
  private:
@@ -79,15 +91,17 @@ class SqliteRowidGuard {
                           sqlite3_int64 rowid) noexcept {
         SqliteRowidGuard& self = *static_cast<SqliteRowidGuard*>(guard);
         if (operation != SQLITE_DELETE && rowid == INT64_MAX) self.is_violated_ = true;
-        if (operation == SQLITE_INSERT && self.is_in_database_ == true)
+        if (operation == SQLITE_INSERT && self.may_be_in_database_)
             self.inserted_into_.emplace(table);
     }
 
-    bool search() const {
+    std::set<std::string> search() const {
         const auto tables = first_column_of(
             connection_, "SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0");
-        return std::any_of(tables.begin(), tables.end(),
-                           [this](const std::string& table) { return is_in_table(table); });
+        std::set<std::string> found;
+        for (const std::string& table : tables)
+            if (is_in_table(table)) found.insert(table);
+        return found;
     }
 
     /// The query is invalid for a table WITHOUT ROWID.
@@ -101,8 +115,8 @@ class SqliteRowidGuard {
     }
 
     sqlite3* connection_;
-    std::optional<bool> is_in_database_;  // It may stay true after that row is deleted.
-    std::set<std::string> inserted_into_;
+    bool may_be_in_database_ = true;
+    std::set<std::string> tables_with_it_, inserted_into_;
     bool is_violated_ = false;
 };
 

@@ -69,6 +69,13 @@ inline bool has_rows(const NodeSqliteConnection& db) {
                        [&](const auto& query) { return db.value(std::get<0>(query)).has_value(); });
 }
 
+/// Unlike other errors of open(), a mistake in the settings is not cured by a rebuild.
+inline void run_schema(NodeSqliteConnection& db, const std::string& schema) try {
+    db.run_script(schema);
+} catch (const CommandError& error) {
+    throw UnsafeDatabaseSettings(std::string("in NodeSqliteSettings::schema: ") + error.what());
+}
+
 /// Leaves the table `raft` with exactly one row. Safety: if the position were overlooked, the log
 /// would be applied a second time.
 inline void create_tables_if_new(NodeSqliteConnection& db, const std::string& schema) {
@@ -80,7 +87,7 @@ inline void create_tables_if_new(NodeSqliteConnection& db, const std::string& sc
     if (!db.value("SELECT name FROM sqlite_master WHERE name = 'raft'")) {
         // A program without the adapter may have been killed after creating some empty tables.
         if (has_rows(db)) throw std::runtime_error(unknown_position);
-        db.run_script(schema);
+        run_schema(db, schema);
         db.run("CREATE TABLE raft (id INTEGER PRIMARY KEY, position BLOB)");
     }
     const int rows = db.value<int>("SELECT count(*) FROM raft").value();
@@ -90,13 +97,13 @@ inline void create_tables_if_new(NodeSqliteConnection& db, const std::string& sc
 }
 
 inline NodeSqliteConnection open_sqlite(const std::filesystem::path& directory,
-                                        const NodeSqliteSettings& settings) {
+                                        const NodeSqliteSettings& settings) try {
     const std::filesystem::path file = directory / settings.file;
     if (!std::filesystem::exists(file) && !std::filesystem::is_empty(directory))
         throw std::runtime_error("NodeSqliteSettings::file is " + settings.file +
                                  ", but the existing database has a different file name");
     if (sqlite3_threadsafe() == 0)
-        throw std::runtime_error("NodeSqlite requires a thread-safe build of SQLite");
+        throw UnsafeDatabaseSettings("NodeSqlite requires a thread-safe build of SQLite");
     NodeSqliteConnection db(file, WithSqliteSession{});
     // A power loss may take the last commits, but corrupts nothing. The node's log repeats them.
     db.run("PRAGMA synchronous = NORMAL");
@@ -104,13 +111,18 @@ inline NodeSqliteConnection open_sqlite(const std::filesystem::path& directory,
     constexpr int wal_bytes_kept = 4 << 20;
     db.run("PRAGMA journal_size_limit = " + std::to_string(wal_bytes_kept));
     if (settings.configure) settings.configure(db);
-    if (has_page_limit(db.handle())) throw std::logic_error(page_limit_refusal);
+    if (has_page_limit(db.handle())) throw UnsafeDatabaseSettings(page_limit_refusal);
     enable_auto_vacuum(db, file);
     if (db.value("PRAGMA journal_mode = WAL") != "wal" ||
         db.value("PRAGMA locking_mode") != "normal")
-        throw std::runtime_error("NodeSqlite needs journal_mode = WAL and locking_mode = NORMAL");
+        throw UnsafeDatabaseSettings(
+            "NodeSqlite needs journal_mode = WAL and locking_mode = NORMAL");
     create_tables_if_new(db, settings.schema);
     return db;
+} catch (const std::logic_error& mistake) {
+    throw UnsafeDatabaseSettings(mistake.what());
+} catch (const SqliteHookFault& mistake) {
+    throw UnsafeDatabaseSettings(mistake.what());
 }
 
 }  // namespace node::detail

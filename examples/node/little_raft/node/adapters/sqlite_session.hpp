@@ -4,6 +4,7 @@
 
 #include "sqlite_authorizer.hpp"
 #include "sqlite_functions.hpp"
+#include "sqlite_pragmas.hpp"
 #include "sqlite_vfs.hpp"
 
 namespace little_raft::node::detail {
@@ -40,10 +41,14 @@ class SqliteSession {
         explicit Transaction(SqliteSession& session) : session_(session) {
             session_.rowids_.begin_transaction();
             session_.last_failure_.clear();
+            session_.has_seen_rollback_ = false;
             session_.is_in_transaction_ = true;
         }
         Transaction(const Transaction&) = delete;
-        ~Transaction() { session_.is_in_transaction_ = false; }
+        ~Transaction() {
+            session_.notice_raw_failure();
+            session_.is_in_transaction_ = false;
+        }
 
      private:
         SqliteSession& session_;
@@ -64,13 +69,33 @@ class SqliteSession {
     /// Throws if the transaction can no longer be committed as a whole, even though the machine
     /// may have caught the error that has spoiled it.
     void require_sound_transaction() {
-        require_allowed_rowids();
-        if (is_in_transaction_ && is_strict() && sqlite3_get_autocommit(connection_.get()) != 0)
-            throw NodeSqliteConstraint("the transaction of write() has been rolled back" +
-                                       last_failure_);
+        notice_raw_failure();
+        if (is_strict() && is_rolled_back()) throw_rollback();
+        require_allowed_rowids(/*is_between_statements=*/false);
     }
-    void require_allowed_rowids() {
-        if (is_in_transaction_ && is_strict()) rowids_.check();
+    void require_allowed_rowids(bool is_between_statements) {
+        if (!is_in_transaction_ || !is_strict()) return;
+        rowids_.check();
+        if (is_between_statements) rowids_.forget_cleared_tables();
+    }
+
+    /// Called after each step of the adapter's statements, whose errors it judges by itself.
+    void on_step() { has_seen_rollback_ |= is_rolled_back(); }
+
+    /// The connection remembers its last result. That shows a failure of a call through handle(),
+    /// even if the machine has kept the pointer or a prepared statement from earlier.
+    void notice_raw_failure() noexcept {
+        if (!command_) return;
+        const int code = primary_code(sqlite3_errcode(connection_.get()));
+        if (code == SQLITE_NOMEM || code == SQLITE_CORRUPT || code == SQLITE_IOERR)
+            faults_.on_host_error(
+                std::make_exception_ptr(std::runtime_error(last_error(connection_.get()))));
+    }
+
+    /// Gives the pragmas the values that they had when the command began.
+    void restore_pragmas() {
+        notice_raw_failure();
+        if (command_ && authorizer_.has_seen_pragma) pragmas_->restore();
     }
 
     /// Returns why a function has refused to run since the last call, or null.
@@ -99,7 +124,29 @@ class SqliteSession {
 
     bool is_strict() const { return command_ && command_->sql; }
 
+    bool is_rolled_back() const {
+        return is_in_transaction_ && sqlite3_get_autocommit(connection_.get()) != 0;
+    }
+
+    /// Safety: SQLite also rolls back after an interrupt or a lack of memory, on one replica alone.
+    /// SQLITE_FULL needs no such care, because the watch sees a full disk.
+    [[noreturn]] void throw_rollback() {
+        const int code = sqlite3_extended_errcode(connection_.get());
+        has_seen_rollback_ |= code == SQLITE_FULL || (primary_code(code) == SQLITE_CONSTRAINT &&
+                                                      code != SQLITE_CONSTRAINT_COMMITHOOK);
+        if (!has_seen_rollback_)
+            throw ReplicaFault(
+                "a call through handle() has rolled back the transaction of write() for an unknown "
+                "reason");
+        throw NodeSqliteConstraint("the transaction of write() has been rolled back" +
+                                   last_failure_);
+    }
+
     void begin_command(bool is_strict_command) {
+        if (authorizer_.has_seen_pragma) pragmas_.emplace(connection_.get());
+        authorizer_.has_seen_pragma = false;
+        // This clears the last result, which may be the failure of a read.
+        sqlite3_exec(connection_.get(), "", nullptr, nullptr, nullptr);
         command_.emplace(faults_, connection_.get());
         authorizer_.refuses_page_limit = is_strict_command;
         if (!is_strict_command) return;
@@ -110,6 +157,7 @@ class SqliteSession {
     /// An exception may have skipped the statement that turns foreign keys on again. A restart
     /// would turn them on, so every replica must.
     void end_command() {
+        notice_raw_failure();
         sqlite3_db_config(connection_.get(), SQLITE_DBCONFIG_ENABLE_FKEY,
                           int{command_->had_foreign_keys}, static_cast<int*>(nullptr));
         authorizer_.refuses_page_limit = true;
@@ -122,8 +170,9 @@ class SqliteSession {
     SqliteAuthorizer authorizer_{connection_.get(), cache_};
     SqliteRowidGuard rowids_{connection_.get()};
     std::optional<RunningCommand> command_;
+    std::optional<SqlitePragmas> pragmas_;  // As they were when the last command began.
     std::string last_failure_;
-    bool is_in_transaction_ = false;
+    bool is_in_transaction_ = false, has_seen_rollback_ = false;
 };
 
 }  // namespace little_raft::node::detail

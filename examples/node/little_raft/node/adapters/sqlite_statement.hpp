@@ -47,6 +47,8 @@ class SqliteStatement {
     /// Runs any number of statements, whose parameters are NULL.
     static void run_script(sqlite3* connection, SqliteSession* session, const std::string& sql) {
         for (const char* rest = sql.c_str(); *rest != '\0';) {
+            // Preparing a statement would clear the connection's last result.
+            if (session) session->require_sound_transaction();
             SqliteStatement statement(connection, session);
             statement.statement_ = statement.prepare_next(rest);
             if (statement.statement_) statement.run_to_end();
@@ -60,8 +62,9 @@ class SqliteStatement {
         if (session_) session_->require_sound_transaction();
         if (session_) session_->take_refusal();  // A call through handle() may have left one.
         const int code = sqlite3_step(handle());
+        if (session_) session_->on_step();
         require_success(code);
-        if (session_) session_->require_allowed_rowids();
+        if (session_) session_->require_allowed_rowids(code == SQLITE_DONE);
         return code == SQLITE_ROW;
     }
     void run_to_end() {
@@ -144,6 +147,8 @@ class SqliteStatement {
         if (!is_local_failure(connection_, code)) throw CommandError(error);
         if (session_)
             session_->faults().on_host_error(std::make_exception_ptr(std::runtime_error(error)));
+        else
+            SqliteFileWatch::throw_if_in_command(error);
         throw std::runtime_error(error);
     }
 

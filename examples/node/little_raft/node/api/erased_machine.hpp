@@ -110,6 +110,7 @@ void add_apply(Service& service, M& machine) {
             [[maybe_unused]] const auto faults = detail::watch_faults(machine);
             [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
             Answer answer = apply(bytes, context);
+            if (answer.threw) detail::restore_settings(machine);
             detail::store_position(machine, context);
             return answer;
         };
@@ -214,13 +215,18 @@ void add_members(Service& service, M& machine) {
 }
 
 /// Like an in-memory machine, one on an adapter has no timer if its data makes next_timer throw.
+/// The context is empty unless the result decides the effect of an entry.
 template <IsOnAdapter M>
-std::optional<WallTime> next_timer_on_adapter(const M& machine) {
+TimerCheck check_timer_on_adapter(M& machine, const NodeApplyContext& context) {
     const auto faults = detail::watch_faults(machine);
-    std::optional<WallTime> due;
-    detail::answer_of(machine, [&] { due = machine.next_timer(); });
+    TimerCheck check;
+    {
+        [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
+        const auto ask = [&] { check.due = std::as_const(machine).next_timer(); };
+        check.answer = detail::answer_of(machine, ask);
+    }
     machine.node_command_faults().rethrow_host_error();
-    return due;
+    return check;
 }
 
 template <class M>
@@ -228,14 +234,19 @@ void add_timers(Service& service, M& machine) {
     check_timer_members<M>();
     service.next_timer = [&machine]() -> std::optional<WallTime> {
         if constexpr (IsOnAdapter<M>)
-            return detail::next_timer_on_adapter(machine);
+            return detail::check_timer_on_adapter(machine, {}).due;
         else
             return std::as_const(machine).next_timer();
     };
+    if constexpr (IsOnAdapter<M>)
+        service.check_timer = [&machine](const NodeApplyContext& context) {
+            return detail::check_timer_on_adapter(machine, context);
+        };
     service.on_timer = [&machine](const NodeApplyContext& context) {
         [[maybe_unused]] const auto faults = detail::watch_faults(machine);
         [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
         Answer answer = detail::answer_of(machine, [&] { machine.on_timer(context); });
+        if (answer.threw) detail::restore_settings(machine);
         detail::store_position(machine, context);
         return answer;
     };

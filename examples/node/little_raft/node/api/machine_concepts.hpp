@@ -54,6 +54,12 @@ auto enter_command([[maybe_unused]] M& machine, [[maybe_unused]] const NodeApply
         return Noop{};
 }
 
+/// An exception may have skipped the code that changes a database's settings back.
+template <class M>
+void restore_settings([[maybe_unused]] M& machine) {
+    if constexpr (requires { machine.node_restore_settings(); }) machine.node_restore_settings();
+}
+
 /// An adapter does not see a command, timer or migration that writes nothing. So the node tells it
 /// of each, and the adapter stores the position if that is still missing. Throws an error of the
 /// host again, in case the machine has caught it.

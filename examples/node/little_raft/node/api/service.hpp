@@ -58,6 +58,11 @@ struct DatabaseCalls {
     std::function<bool(std::string_view name)> never_changes = {};
 };
 
+struct TimerCheck {
+    std::optional<WallTime> due = {};
+    Answer answer = {};  ///< Tells whether next_timer has thrown.
+};
+
 /// The user's machine as functions on bytes, so that the engine is compiled only once. One thread
 /// at a time has the machine: the loop, the machine's thread or a snapshot job. If applying or
 /// loading throws, the replica stops. A failed save is tried again.
@@ -77,6 +82,8 @@ struct Service {
     // The rest is optional.
     std::function<std::optional<WallTime>()> next_timer = {};
     std::function<Answer(const NodeApplyContext&)> on_timer = {};
+    /// Only a machine on an adapter has it. It calls next_timer by the rules of a timer's entry.
+    std::function<TimerCheck(const NodeApplyContext&)> check_timer = {};
     std::function<StateDigest()> digest_state = {};
     bool digests_off_loop = false;
     /// Called on the loop, when leader work may begin and when it must end.

@@ -271,7 +271,7 @@ class CommandRunner {
  private:
     struct Firing {
         bool is_due;
-        std::optional<Answer> answer = {};  ///< Empty unless on_timer was called.
+        std::optional<Answer> answer = {};  ///< Empty unless on_timer ran or next_timer threw.
     };
 
     /// This is the fast path for the usual command. It never moves the answer.
@@ -392,7 +392,11 @@ class CommandRunner {
     /// because only a recovery skips timers, and it runs without the machine's thread.
     Firing fire_if_due(const CommandId& id, const NodeApplyContext& context, bool is_skipped) {
         try {
-            const std::optional<WallTime> due = next_timer();
+            const auto [due, answer] =
+                service_.check_timer ? service_.check_timer(context) : TimerCheck{next_timer()};
+            if (answer.threw)
+                return {.is_due = false,
+                        .answer = Answer{.bytes = "in next_timer: " + answer.bytes, .threw = true}};
             if (!due || *due > context.time) return {.is_due = false};
             if (is_skipped) skipped_timers_.insert(*due);
             if (skipped_timers_.contains(*due)) return {.is_due = true};
