@@ -32,8 +32,8 @@ decltype(auto) call_apply(M& machine, const typename M::Command& command,
 }
 
 template <class M>
-concept IsOnAdapter = requires(const M& m) {
-    { m.node_command_faults() } -> std::same_as<CommandFaults&>;
+concept IsOnAdapter = requires(const M& machine) {
+    { machine.node_command_faults() } -> std::same_as<CommandFaults&>;
 };
 
 /// Has an adapter record the errors of its host, for as long as the result lives.
@@ -52,6 +52,12 @@ auto enter_command([[maybe_unused]] M& machine, [[maybe_unused]] const NodeApply
         return machine.node_enter_command(context);
     else
         return Noop{};
+}
+
+/// An exception may have skipped the code that changes a database's settings back.
+template <class M>
+void restore_settings([[maybe_unused]] M& machine) {
+    if constexpr (requires { machine.node_restore_settings(); }) machine.node_restore_settings();
 }
 
 /// An adapter does not see a command, timer or migration that writes nothing. So the node tells it
