@@ -5,7 +5,7 @@
 # shellcheck source=tests/build/tools_of_groups.sh
 source tests/build/tools_of_groups.sh
 
-compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize='' skipped=()
+compiler=g++ stdlib=libstdc++ std=23 build_type='' sanitize='' skipped=()
 if ! command -v g++ >/dev/null && command -v clang++ >/dev/null; then compiler=clang++; fi
 ! command -v ccache >/dev/null || export CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER-ccache}
 export CCACHE_BASEDIR=$PWD CCACHE_DEPEND=1 # All clones share the cached objects, and a miss does not run the preprocessor twice.

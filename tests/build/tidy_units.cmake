@@ -3,7 +3,7 @@
 #
 # A file that needs the global namespace stands behind the word GLOBAL. A file cannot be in a unit if its headers define a global
 # name that another file's headers define too.
-cmake_minimum_required(VERSION 3.21)
+cmake_minimum_required(VERSION 4.4)
 get_filename_component(PROJECT_SOURCE_DIR "${CMAKE_CURRENT_LIST_DIR}/../.." ABSOLUTE)
 include("${PROJECT_SOURCE_DIR}/tests/support/units.cmake")
 

@@ -59,7 +59,7 @@ find_package(SQLite3 REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(Lua 5.1 EXACT REQUIRED)
-target_link_libraries(released_node PUBLIC released_header OpenSSL::SSL fmt::fmt SQLite::SQLite3)
+target_link_libraries(released_node PUBLIC released_header OpenSSL::SSL fmt::fmt SQLite3::SQLite3)
 
 add_executable(released_ledger EXCLUDE_FROM_ALL programs/ledger.cpp)
 target_link_libraries(released_ledger PRIVATE released_node)
@@ -67,7 +67,7 @@ target_link_libraries(released_ledger PRIVATE released_node)
 add_executable(released_kv_server EXCLUDE_FROM_ALL "${released}/examples/kv/kv_server.cpp")
 target_include_directories(released_kv_server PRIVATE "${released}/examples/node" "${LUA_INCLUDE_DIR}")
 target_compile_definitions(released_kv_server PRIVATE KV_WITHOUT_HTTP)
-target_link_libraries(released_kv_server PRIVATE released_header OpenSSL::SSL SQLite::SQLite3 spdlog::spdlog ${LUA_LIBRARIES})
+target_link_libraries(released_kv_server PRIVATE released_header OpenSSL::SSL SQLite3::SQLite3 spdlog::spdlog ${LUA_LIBRARIES})
 
 # Both headers are linked into one program, so the released one gets another namespace.
 add_library(released_server OBJECT EXCLUDE_FROM_ALL upgrades/header_server.cpp)

@@ -1,5 +1,5 @@
 # The project in examples/guide/building.md. tests/node/consumers builds it.
-cmake_minimum_required(VERSION 3.21)
+cmake_minimum_required(VERSION 4.4)
 project(locks LANGUAGES CXX)
 
 set(LITTLE_RAFT_NODE ON)
