@@ -50,6 +50,21 @@ void change_timeouts_under_load(std::uint64_t seed, std::size_t voters, std::siz
     CHECK_MESSAGE(answered == 1, cluster.story());
 }
 
+/// Cuts the leader off from the other two voters, whose timeout is given.
+void check_lease_ends_without_voters(ScriptedCluster& cluster, Duration timeout) {
+    const ReplicaId leader = cluster.leader();
+    const auto reader = static_cast<std::size_t>(leader.value);
+    for (std::uint64_t voter = 1; voter <= 3; ++voter)
+        if (voter != leader.value) cluster.cut(leader, {voter});
+    const Time cut_at = cluster.now();
+    REQUIRE(reads_answered_by(cluster, reader) == 1);
+    cluster.run_for(cut_at + timeout - cluster.now());
+    for (int read = 0; read < 30; ++read) {
+        const std::uint64_t answered = reads_answered_by(cluster, reader);
+        REQUIRE_MESSAGE(answered == 0, cluster.story());
+    }
+}
+
 }  // namespace
 
 TEST_CASE("leases_stay_safe_while_timeouts_change") {
@@ -69,16 +84,25 @@ TEST_CASE("learners_do_not_extend_a_lease") {
         const Setup setup = with_leases(3);
         ScriptedCluster cluster(setup, seed);
         start(cluster, 3, 2);
-        const ReplicaId leader = cluster.leader();
-        const auto reader = static_cast<std::size_t>(leader.value);
-        for (std::uint64_t voter = 1; voter <= 3; ++voter)
-            if (voter != leader.value) cluster.cut(leader, {voter});
-        const Time cut_at = cluster.now();
-        REQUIRE(reads_answered_by(cluster, reader) == 1);
-        cluster.run_for(cut_at + setup.election_timeout - cluster.now());
-        for (int read = 0; read < 30; ++read) {
-            const std::uint64_t answered = reads_answered_by(cluster, reader);
-            REQUIRE_MESSAGE(answered == 0, cluster.story());
-        }
+        check_lease_ends_without_voters(cluster, setup.election_timeout);
+    }
+}
+
+// The Replica takes every voter's promise to be as long as its own lease. Here the voters promise
+// less, so only the node's LeaseGuard can end the lease in time.
+TEST_CASE("learners_with_longer_timeouts_do_not_extend_a_lease") {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+        INFO("seed ", seed);
+        const Setup setup = with_leases(3);
+        ScriptedCluster cluster(setup, seed);
+        start(cluster, 3, 2);
+        const ReplicaId patient = cluster.leader();
+        for (const ReplicaId id : {ReplicaId{4}, ReplicaId{5}, patient})
+            cluster.multiply_timeout(id, 8);
+        cluster.run_for(16 * setup.election_timeout);
+        cluster.transfer(patient);
+        cluster.run_for(2 * setup.election_timeout);
+        REQUIRE_MESSAGE(cluster.leader() == patient, cluster.story());
+        check_lease_ends_without_voters(cluster, setup.election_timeout);
     }
 }

@@ -32,6 +32,8 @@ class ScriptedCluster {
     /// Kills the replica, and starts it with this release of the rollout after `down`.
     void deploy(ReplicaId id, std::size_t release, std::optional<std::uint64_t> hold,
                 Duration down = {});
+    /// Restarts the replica with this multiple of the setup's election timeout and lease drift.
+    void multiply_timeout(ReplicaId id, int factor);
     /// See Wires::distances.
     void set_distance(ReplicaId id, Duration one_way);
     /// From now on, nothing passes between these two replicas.

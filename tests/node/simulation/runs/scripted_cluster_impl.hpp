@@ -82,6 +82,11 @@ LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::deploy(ReplicaId id, std::
     parts_->computer(id).crash(false, down);
 }
 
+LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::multiply_timeout(ReplicaId id, int factor) {
+    parts_->computer(id).timing.factor = factor;
+    parts_->computer(id).crash(false, {});
+}
+
 LITTLE_RAFT_NODE_TESTING_INLINE void ScriptedCluster::set_distance(ReplicaId id, Duration one_way) {
     parts_->world.wires.distances[testing::detail::as_size(id.value)] = one_way;
 }
