@@ -12,6 +12,11 @@ project(
     default_options: ['cpp_std=c++20', 'buildtype=debugoptimized'],
 )
 
+compiler = meson.get_compiler('cpp')
+if compiler.get_id() == 'gcc' and compiler.version().version_compare('< 16')
+    error('little_raft needs GCC 16 or later, but the compiler is version ' + compiler.version())
+endif
+
 # Notifier waits on a condition variable.
 threads_dep = dependency('threads')
 

@@ -17,6 +17,9 @@ if(LITTLE_RAFT_EXTENDED_TESTS AND NOT Python3_FOUND)
     set(LITTLE_RAFT_EXTENDED_TESTS OFF)
 endif()
 
+if(NOT DEFINED CMAKE_CXX_STANDARD)
+    set(CMAKE_CXX_STANDARD 23)
+endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
 include(support/tests.cmake)
 
@@ -126,7 +129,7 @@ if(rapidcheck_FOUND AND NOT MSVC)
     target_compile_options(little_raft_test_message_faults PRIVATE "$<$<OR:$<CONFIG:Quick>,$<CONFIG:>>:-Og>")
 endif()
 
-find_program(little_raft_clang clang++ NO_CACHE)
+find_program(little_raft_clang NAMES clang++-22 clang++ NO_CACHE)
 if(little_raft_clang AND Python3_FOUND)
     foreach(name fingerprint_fields public_names)
         little_raft_add_test(${name} kit kit/${name}.py

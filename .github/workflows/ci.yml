@@ -22,6 +22,14 @@ jobs:
         with:
           persist-credentials: false
 
+      - name: Install micromamba
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
+      - name: Install GCC, CMake and Node.js
+        run: tests/build/toolchain >>"$GITHUB_PATH"
+
       - name: Run the property tests
         run: tests/run properties
 

@@ -19,7 +19,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    # The instruction counts in tests/bench were recorded with Debian 12's compiler and libraries.
+    # The instruction counts in tests/bench were recorded with Debian 12's libraries.
     container:
       image: debian:12
       # --init reaps the servers that tests kill. Without --privileged, tests that create namespaces are skipped.
@@ -44,6 +44,9 @@ jobs:
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+
+      - name: Install GCC, CMake and Node.js
+        run: tests/build/toolchain >>"$GITHUB_PATH"
 
       - name: Restore the compiler cache
         uses: actions/cache/restore@v5

@@ -23,6 +23,14 @@ jobs:
         with:
           persist-credentials: false
 
+      - name: Install micromamba
+        uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
+      - name: Install GCC, CMake and Node.js
+        run: tests/build/toolchain >>"$GITHUB_PATH"
+
       - name: Build the site
         run: tests/docs/site/run
 

@@ -39,7 +39,7 @@ if(missing)
 endif()
 
 add_executable(little_raft_kv_server kv_server.cpp)
-set_target_properties(little_raft_kv_server PROPERTIES OUTPUT_NAME kv_server)
+set_target_properties(little_raft_kv_server PROPERTIES OUTPUT_NAME kv_server CXX_STANDARD 23)
 target_compile_options(little_raft_kv_server PRIVATE ${little_raft_warnings}
                        # At -O3, g++ 12 takes what a std::variant does not hold for uninitialized.
                        "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")

@@ -6,12 +6,14 @@
 // posted to the associated executor, whose context has work until then and must outlive the call.
 // It cannot be cancelled, but ends by its timeout. The guide is examples/guide/node_clients.md.
 //
-// g++ 12.2 destroys the members of a temporary struct or lambda within a co_await expression twice,
-// so give commands, options and capturing lambdas a name first.
-//
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_ASIO_HPP
 #define LITTLE_RAFT_NODE_ASIO_HPP
+
+// Safety: g++ 12 destroys the members of a temporary within a co_await expression twice.
+#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 16
+#error "little_raft: this header needs GCC 16 or later"
+#endif
 
 #include "little_raft/node/util/requirements.hpp"
 // The other includes must follow that check.

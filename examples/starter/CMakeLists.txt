@@ -1,5 +1,6 @@
 cmake_minimum_required(VERSION 4.4)
 project(starter LANGUAGES CXX)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # Remove this line if you import C++ modules.
 
 if(NOT DEFINED LITTLE_RAFT)
     set(LITTLE_RAFT "") # The git URL of little_raft. A local clone is file:///path.

@@ -83,7 +83,7 @@ def long_functions(path: str) -> list[str]:
     """clang-tidy counts the line breaks between the braces, which is one less than the lines."""
     options = f"{{key: readability-function-size.LineThreshold, value: {FUNCTION_MAX - 1}}}"
     config = f"--config={{Checks: '-*,readability-function-size', CheckOptions: [{options}]}}"
-    command = ["clang-tidy", "--quiet", config, path, "--", "-x", "c++", "-std=c++20"]
+    command = ["clang-tidy-22", "--quiet", config, path, "--", "-x", "c++", "-std=c++20"]
     done = subprocess.run(command, capture_output=True, text=True)
     if done.returncode != 0:
         sys.exit(done.stdout + done.stderr)
@@ -212,5 +212,5 @@ def self_test() -> bool:
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    subprocess.run([pathlib.Path(__file__).with_name("need"), "cloc", "deb:clang-tidy"], check=True)
+    subprocess.run([pathlib.Path(__file__).with_name("need"), "cloc", "deb:clang-tidy-22"], check=True)
     sys.exit(0 if self_test() and check(sys.argv[1]) else 1)

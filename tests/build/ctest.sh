@@ -18,9 +18,9 @@ install_packages() { # NAME...
         read -ra more <<<"$(tools_to_build "$name")"
         tools+=("${more[@]}")
     done
-    [[ $compiler =~ -[0-9]+$ ]] || tools+=("$compiler")
+    [[ $compiler != g++ && $compiler != clang++-22 ]] || tools+=("$compiler")
     if [[ $stdlib == libc++ ]]; then tools+=(libc++); else tools+=(rapidcheck); fi
-    [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm) # Suppressions need LLVM's symbolizer.
+    [[ -z $sanitize || $compiler != clang* ]] || tools+=(clang-rt deb:llvm-22) # Suppressions need LLVM's symbolizer.
     tests/build/need "${tools[@]}" || return 1
     command -v "$compiler" >/dev/null || usage_error "$compiler is not installed"
 }

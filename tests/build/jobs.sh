@@ -6,20 +6,21 @@
 run() { tests/run "${job_options[@]}" "$@"; }
 
 # The sanitizers are clang's, because g++ compiles slowly with sanitizers and gives false warnings.
-asan=(--compiler clang++ --sanitize 'address,undefined')
-tsan=(--compiler clang++ --sanitize thread)
+asan=(--compiler clang++-22 --sanitize 'address,undefined')
+tsan=(--compiler clang++-22 --sanitize thread)
 
 ci_static-checks() { run lint tidy; }
 
 # One CTest run lets the tests that compute use the cores while the tests of running services wait.
 ci_tests() {
-    tests/build/need clang++ node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
+    tests/build/need clang++-22 node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
     local -x LITTLE_RAFT_FEW_SCHEDULES=1 # The job node-schedules runs all of them.
     run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
         docs examples registry compat upgrade ratchet
 }
 
-ci_asan() { run "${asan[@]}" --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
+# The other jobs compile as C++23, so this one also checks that the header and the add-ons are valid C++20.
+ci_asan() { run "${asan[@]}" --std 20 --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
 
 ci_tsan() {
     run "${tsan[@]}" --skip long_with_sanitizers start file_storage example_counter node

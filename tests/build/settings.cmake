@@ -1,6 +1,6 @@
 # The initial cache with which tests/run configures a build. Options before -C choose a variant:
 #
-#   cmake -G Ninja -B .build/tsan -DCMAKE_CXX_COMPILER=clang++ -DLITTLE_RAFT_SANITIZE=thread -C tests/build/settings.cmake
+#   cmake -G Ninja -B .build/tsan -DCMAKE_CXX_COMPILER=clang++-22 -DLITTLE_RAFT_SANITIZE=thread -C tests/build/settings.cmake
 #
 # LITTLE_RAFT_SANITIZE is the argument of -fsanitize, and LITTLE_RAFT_STDLIB can be libc++.
 function(set_option name value)
@@ -29,9 +29,8 @@ if(CMAKE_CXX_COMPILER MATCHES "clang" AND LITTLE_RAFT_SANITIZE MATCHES "undefine
     # as an illegal instruction instead, with a stack trace.
     string(APPEND flags " -fsanitize-trap=null,alignment")
 endif()
-execute_process(COMMAND "${CMAKE_CXX_COMPILER}" -dumpversion OUTPUT_VARIABLE version)
-if(CMAKE_CXX_COMPILER MATCHES "clang" AND LITTLE_RAFT_SANITIZE MATCHES "address" AND version MATCHES "^14\\.")
-    # By default, clang 14 compiles the checks for a use after return but does not run them.
+if(CMAKE_CXX_COMPILER MATCHES "clang" AND LITTLE_RAFT_SANITIZE MATCHES "address")
+    # The checks for a use after return are slow to compile and to run.
     string(APPEND flags " -fsanitize-address-use-after-return=never")
 endif()
 set_option(CMAKE_CXX_FLAGS "${flags}")

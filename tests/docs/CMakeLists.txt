@@ -1,5 +1,5 @@
 # Each Markdown page is a CTest test docs.PATH.
-little_raft_add_setup(docs "${PROJECT_SOURCE_DIR}/tests/build/need" clang++ cloc meson deb:curl deb:git deb:libprotobuf-dev
+little_raft_add_setup(docs "${PROJECT_SOURCE_DIR}/tests/build/need" clang++-22 cloc meson deb:curl deb:git deb:libprotobuf-dev
                       deb:make deb:openssl deb:protobuf-compiler deb:python3-yaml deb:systemd)
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE "${PROJECT_SOURCE_DIR}"
      "${PROJECT_SOURCE_DIR}/.github/*.md" "${PROJECT_SOURCE_DIR}/examples/*.md" "${PROJECT_SOURCE_DIR}/tests/*.md")

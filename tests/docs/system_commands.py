@@ -35,12 +35,13 @@ def files_of(packages: set[str]) -> set[str]:
 
 
 def system_files_for(build: str) -> set[str]:
-    """The headers and libraries that this g++ command reads."""
+    """The headers and libraries that this g++ command reads, except for those that come with the compiler."""
     build = re.sub(r"\$\((pkg-config [^)]*)\)", lambda call: run(call[1].split()), build)
     words = shlex.split(re.sub(r" -o \S+", "", build))
     files = run([*(word for word in words if not word.startswith("-l") and not word.endswith(".o")), "-M"]).split()
     files += [run(["g++", f"-print-file-name=lib{word[2:]}.so"]).strip() for word in words if word.startswith("-l")]
-    return {os.path.normpath(file) for file in files if file.startswith("/")}
+    paths = {os.path.normpath(file) for file in files if file.startswith("/")}
+    return {path for path in paths if "/lib/gcc/" not in path and "/c++/" not in path}
 
 
 def without_apt_get(block: str) -> str:
@@ -50,7 +51,7 @@ def without_apt_get(block: str) -> str:
         run(["flock", ROOT / "tests/build/need", "apt-get", "install", "--simulate", *packages])
         builds = re.findall(r"^g\+\+ .*", block, re.MULTILINE)
         assert builds, "the block installs packages, but builds nothing"
-        missing = {file for build in builds for file in system_files_for(build)} - files_of(with_dependencies(packages))
+        missing = {file for build in builds for file in system_files_for(build)} - files_of(with_dependencies([*packages, "libc6-dev"]))
         assert not missing, f"the packages {' '.join(packages)} lack {', '.join(sorted(missing)[:5])}"
     return APT_GET.sub("", block)
 

@@ -216,7 +216,7 @@ TEST_CASE("the test case that a report gives compiles, and fails as the report s
                              "kit::Planted planted(kit::Bug::own_calls);\n"
                           << result.record.replay;
 #ifdef __clang__
-    std::string compiler = "clang++";
+    std::string compiler = "clang++-22";
 #else
     std::string compiler = "g++";
 #endif

@@ -237,7 +237,7 @@ def main():
     launcher = [f"{ROOT}/tests/build/prebuilt", os.path.abspath(sys.argv[1]), shutil.which("ccache")]
     os.environ["CMAKE_CXX_COMPILER_LAUNCHER"] = ";".join(filter(None, launcher))
     with scratch_directory() as home:
-        enter_copy(STARTER, home, "clang++")
+        enter_copy(STARTER, home, "clang++-22")
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
         checks = [builds_and_passes_its_tests, its_test_notices_a_new_required_field, one_command_starts_three_replicas,

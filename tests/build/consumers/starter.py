@@ -92,7 +92,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "-S", "../little_raft", "-B", "../library", "-DBUILD_TESTING=OFF", "-DLITTLE_RAFT_EXAMPLES=OFF"])
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
-        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX=clang++\n{commands_of_readme()[0]}")
+        printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX=clang++-22\n{commands_of_readme()[0]}")
         assert "100% tests passed, 0 tests failed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
@@ -117,7 +117,7 @@ def passes_with_cmake():
 def passes_with_meson():
     pathlib.Path("without_packages.ini").write_text(MESON_WITHOUT_PACKAGES)
     commands = commands_of_readme()[1].replace("meson setup", "meson setup --native-file without_packages.ini")
-    printed = shell(f"export CXX=clang++\n{commands}")
+    printed = shell(f"export CXX=clang++-22\n{commands}")
     assert "little_raft_node is left out" in printed and re.search(r"^Ok: +1\b", printed, re.MULTILINE), printed
     expect_nothing_of_node("build-meson")
 

@@ -12,6 +12,18 @@ jobs:
     steps:
       - uses: actions/checkout@v5
 
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+
+      - name: Install GCC and CMake
+        run: |
+          micromamba create -y -p ~/gcc -c conda-forge gxx=16
+          micromamba create -y -p ~/cmake -c conda-forge cmake=4.4
+          echo ~/cmake/bin >>"$GITHUB_PATH"
+          # These options let conda-forge's GCC use the system's libraries.
+          echo "CXX=$HOME/gcc/bin/g++ --sysroot=/ -B/usr/lib/x86_64-linux-gnu -idirafter /usr/include/x86_64-linux-gnu" >>"$GITHUB_ENV"
+
       - name: Install the packages
         run: |
           sudo apt-get update
