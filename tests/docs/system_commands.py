@@ -51,7 +51,8 @@ def without_apt_get(block: str) -> str:
         run(["flock", ROOT / "tests/build/need", "apt-get", "install", "--simulate", *packages])
         builds = re.findall(r"^g\+\+ .*", block, re.MULTILINE)
         assert builds, "the block installs packages, but builds nothing"
-        missing = {file for build in builds for file in system_files_for(build)} - files_of(with_dependencies([*packages, "libc6-dev"]))
+        provided = files_of(with_dependencies([*packages, "libc6-dev"]))
+        missing = {file for build in builds for file in system_files_for(build)} - provided
         assert not missing, f"the packages {' '.join(packages)} lack {', '.join(sorted(missing)[:5])}"
     return APT_GET.sub("", block)
 
