@@ -35,7 +35,7 @@ class Database {
         /// Binds values to the statement's places and runs it. True: there is a row to read.
         bool operator()(auto... values) {
             sqlite3_reset(statement_);
-            int place = 0;
+            [[maybe_unused]] int place = 0;
             (bind(++place, values), ...);
             return step();
         }

@@ -50,13 +50,7 @@ async function cluster(...ports) {
 }
 
 function connectForGood(ports) {
-    const cluster = connect(ports);
-    // Version 5 waits until the leader that it knows is back; this has it ask the others.
-    cluster.on('node-error', () => {
-        cluster.destroy();
-        setTimeout(() => cluster.connect().catch(() => {}), 100);
-    });
-    return cluster.connect();
+    return connect(ports, { topologyRefreshOnReconnectionAttemptStrategy: 200 }).connect();
 }
 
 async function failover(key, ...ports) {

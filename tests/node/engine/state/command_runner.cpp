@@ -262,7 +262,8 @@ TEST_CASE("runner_cannot_skip_what_the_database_has") {
             replica.skip(id);
             const std::string failure = exception_text([&] {
                 if (id.is_timer()) return replica.tick(1s);
-                return id.is_upgrade() ? replica.upgrade(2) : replica.submit({{"a"}});
+                if (id.is_upgrade()) return replica.upgrade(2);
+                return replica.submit({{"a"}});
             });
             CHECK(replica.context.number == 0);
             CHECK((has_it ? contains(failure, id.text() + " cannot be skipped") : failure.empty()));
