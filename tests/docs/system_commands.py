@@ -40,7 +40,8 @@ def system_files_for(build: str) -> set[str]:
     words = shlex.split(re.sub(r" -o \S+", "", build))
     files = run([*(word for word in words if not word.startswith("-l") and not word.endswith(".o")), "-M"]).split()
     files += [run(["g++", f"-print-file-name=lib{word[2:]}.so"]).strip() for word in words if word.startswith("-l")]
-    paths = {os.path.normpath(file) for file in files if file.startswith("/")}
+    # The package lists have /usr/lib where the compiler may say /lib, which is a link to it.
+    paths = {str(path.parent.resolve() / path.name) for path in map(pathlib.Path, files) if path.is_absolute()}
     return {path for path in paths if "/lib/gcc/" not in path and "/c++/" not in path}
 
 

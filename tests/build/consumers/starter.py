@@ -93,7 +93,7 @@ def passes_with_an_installed_copy():
     run(["cmake", "--install", "../library", "--prefix", prefix])
     with contextlib.chdir(shutil.copytree(STARTER, prefix.with_name("project-with-installed-copy"))):
         printed = shell(f"export LITTLE_RAFT= CMAKE_PREFIX_PATH='{prefix}' CXX=clang++-22\n{commands_of_readme()[0]}")
-        assert "100% tests passed, 0 tests failed out of 1" in printed, printed
+        assert "100% tests passed out of 1" in printed, printed
         assert "installed/include/little_raft.hpp" in run(["ninja", "-C", "build", "-t", "deps"])
         expect_nothing_of_node("build")
         shell(f"PKG_CONFIG_PATH='{prefix}/share/pkgconfig' meson setup build-meson")
@@ -108,7 +108,7 @@ def write_url_and_revision():
 
 def passes_with_cmake():
     printed = shell(commands_of_readme()[0])
-    assert "100% tests passed, 0 tests failed out of 1" in printed, printed
+    assert "100% tests passed out of 1" in printed, printed
     searched = re.findall(r"(?im)^\w*(?:asio|fmt|msgpack|openssl)\w*:", pathlib.Path("build/CMakeCache.txt").read_text())
     assert not searched, f"CMake looked for the node's packages: {searched}"
     expect_nothing_of_node("build")
