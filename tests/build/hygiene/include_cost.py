@@ -15,7 +15,7 @@ import tempfile
 
 # A little above what plain code costs; they catch a heavy include.
 # The path to the files changes the count slightly.
-RATIO_MAX = {"g++": 1.48, "clang++-22": 1.60}
+RATIO_MAX = {"g++": 1.22, "clang++-22": 1.26}
 
 
 def instructions(command):
