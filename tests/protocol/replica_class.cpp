@@ -29,6 +29,7 @@ static_assert(is_own<&Plain::forget_leader, void()>);
 static_assert(is_own<&Plain::yield_first_campaign, void(bool)>);
 static_assert(is_own<&Plain::set_sync_waits_for_room, void(bool)>);
 static_assert(is_own<&Plain::limit_lease, void(Time)>);
+static_assert(is_own<&Plain::cancel_transfer, void()>);
 static_assert(is_own<&Plain::drop_covered_entries, void(Index)>);
 static_assert(is_own<&Plain::request_snapshot, Index(const char*)>);
 static_assert(is_own<&Plain::cancel_snapshot_request, void()>);

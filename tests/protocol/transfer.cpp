@@ -116,6 +116,18 @@ TEST_CASE("[PhD 4.2.3]: those who hear the leader vote all the same, if the log 
     }
 }
 
+TEST_CASE("cancel_transfer: the leader takes transitions again, or turns to another target") {
+    Node node = leading();
+    REQUIRE(ask(node, 3) == Ids{3});
+    node.replica->cancel_transfer();
+    SUBCASE("another target") { CHECK(ask(node, 2) == Ids{2}); }
+    SUBCASE("no further transfer") {
+        propose(node, 7);
+        CHECK(node.status().last_log_index == Index{2});
+        CHECK(told(node).empty());
+    }
+}
+
 TEST_CASE("the leader itself makes way, and its transitions end") {
     Node node = leading();
     ask(node, 3);
