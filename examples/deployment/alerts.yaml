@@ -29,7 +29,7 @@ groups:
         annotations: {summary: "The term has changed more than three times in ten minutes"}
       - alert: ReplicasDiverged
         expr: little_raft_diverged_members{job="locks"} > 0
-        annotations: {summary: "Replicas have diverged, but still report ready: apply is not deterministic, or a state is damaged"}
+        annotations: {summary: "Replicas have diverged: apply is not deterministic, or a state is damaged"}
       - alert: SnapshotsFail
         expr: little_raft_snapshot_failures{job="locks"} > 0
         annotations: {summary: "Snapshots are failing, so the log will grow until commands are refused"}

@@ -187,6 +187,31 @@ TEST_CASE("driver_of_a_leader_that_stops_prefers_a_priority_to_a_longer_log") {
     CHECK(cluster[2].leads());
 }
 
+TEST_CASE("driver_of_a_leader_that_stops_passes_over_a_successor_that_is_stuck") {
+    Prioritized cluster({2, 1, 0});
+    SUBCASE("it declines to campaign") { cluster.leave_an_entry_unapplied(2); }
+    SUBCASE("its process is paused") { cluster.pause(2, 1min); }
+    SUBCASE("its disk hangs") {
+        cluster.hang_disk(2, 1min);
+        cluster.write("x");
+    }
+    cluster[1].begin_to_stop();
+    CHECK(cluster.ends_within(400ms, 1));
+    CHECK(cluster[3].leads());
+}
+
+TEST_CASE("driver_of_a_leader_that_stops_asks_all_voters_in_turn") {
+    for (const std::uint64_t willing : {2U, 3U, 4U, 5U}) {
+        CAPTURE(willing);
+        Prioritized cluster({0, 0, 0, 0, 0});
+        for (const std::uint64_t id : {2U, 3U, 4U, 5U})
+            if (id != willing) cluster.leave_an_entry_unapplied(id);
+        cluster[1].begin_to_stop();
+        CHECK(cluster.ends_within(1200ms, 1));
+        CHECK(cluster[willing].leads());
+    }
+}
+
 TEST_CASE("driver_of_a_sick_leader_gives_way") {
     Prioritized cluster({2, 0, 1});
     SUBCASE("its snapshots fail") {
@@ -268,6 +293,23 @@ TEST_CASE("driver_of_a_sick_leader_stays_if_the_others_are_as_sick") {
     for (const std::uint64_t id : {1U, 2U, 3U})
         handovers += cluster[id].log.count("handing leadership over");
     CHECK(handovers == 2);
+}
+
+TEST_CASE("driver_of_an_outvoted_leader_sends_no_snapshot") {
+    DrivenCluster cluster(1);
+    cluster.options(1).snapshot_every = 5;
+    cluster.found();
+    for (int count = 0; count < 30; ++count) cluster.write("x");
+    cluster.run_for(1s);
+    cluster[1].save_outvoted(Outvoted{});
+    cluster.start(2);
+    Ending addition;
+    cluster[1].add(learner(2), addition);
+    cluster.run_for(3s);
+    CHECK(cluster[2].text.empty());
+    cluster[1].save_outvoted(std::nullopt);
+    cluster.run_for(3s);
+    CHECK(cluster[2].text.size() == 30);
 }
 
 TEST_CASE("driver_of_a_sick_follower_does_not_give_way") {

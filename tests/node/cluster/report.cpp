@@ -28,6 +28,7 @@ struct Sources : ScriptedView {
     std::string identity() const { return "\x01\xab"; }
     std::uint64_t cluster_version() const { return 3; }
     std::optional<Contradiction> contradiction() const { return {}; }
+    std::optional<Outvoted> outvoted() const { return {}; }
     bool uses_direct_appends() const { return true; }
     Duration waited() const { return 5ms; }
     Figures figures() const { return {}; }

@@ -518,6 +518,36 @@ TEST_CASE("loop_refuses_a_start_that_does_not_fit_its_directory") {
     CHECK_THROWS_WITH(cluster.start(1), doctest::Contains(why));
 }
 
+TEST_CASE("loop_keeps_a_hold_until_the_version_has_risen_above_it") {
+    LoopCluster cluster(2, 50ms);
+    cluster.for_each(add_second_version);
+    cluster[2].options.hold_version = 1;
+    cluster.begin();
+    const auto version_after_restart = [&](std::uint64_t id, std::uint64_t version_max) {
+        cluster[id].service.version_max = version_max;
+        cluster.start(id);
+        cluster.run_for(5s);
+        return cluster[1].status().node_version;
+    };
+    cluster[2].options.hold_version.reset();
+    for (const std::uint64_t version_max : {2U, 1U, 3U})
+        CHECK(version_after_restart(2, version_max) == 1);
+    SUBCASE("a release ends it, also in the running process") {
+        CHECK(cluster.finish(1, {Call::release_version}).kind == "done");
+        CHECK(cluster[1].status().node_version == 2);
+        CHECK(version_after_restart(1, 3) == 3);
+    }
+    SUBCASE("a higher hold replaces it, and an outdated option does not") {
+        cluster[2].options.hold_version = 2;
+        version_after_restart(2, 3);
+        CHECK(version_after_restart(1, 3) == 2);
+        cluster[2].options.hold_version = 1;
+        CHECK(version_after_restart(2, 3) == 2);
+        cluster[2].options.hold_version.reset();
+        CHECK(version_after_restart(2, 3) == 2);
+    }
+}
+
 TEST_CASE("loop_closes_the_session_of_a_killed_process") {
     LoopCluster cluster(3, 50ms);
     cluster.begin();

@@ -44,11 +44,8 @@ TEST_CASE("divergence_of_answers_is_reported") {
         // The record of each member precedes its command, so no entry follows the last command.
         for (std::size_t index = 0; index < 3; ++index) nodes[index].submit(Biased::quiet).get();
         nodes[2].submit(command).wait();
-        const Index last =
-            nodes[2]
-                .read_local([&](const Biased&) { return nodes[2].status().raft.commit_index; })
-                .get();
-        REQUIRE(eventually([&] { return !nodes[2].status().divergences.empty(); }));
+        REQUIRE(eventually([&] { return nodes[2].status().is_outvoted; }));
+        const Index last = nodes[2].status().raft.commit_index;
         const NodeDivergence found = nodes[2].status().divergences.front();
         CHECK(!found.of_state);
         CHECK(found.first_command < found.last_command);
@@ -68,8 +65,9 @@ TEST_CASE("divergence_of_states_is_found_by_verify") {
     const NodeVerification result = differing[1].verify().get();
     CHECK(result.same == std::vector<ReplicaId>{{1}, {2}});
     CHECK(result.different == std::vector<ReplicaId>{{3}});
-    for (Node<Biased>* node : {&differing[1], &differing[2]})
-        CHECK(eventually([&] { return node->status().divergences.size() == 1; }));
+    CHECK(eventually([&] { return differing[1].status().divergences.size() == 1; }));
+    CHECK(eventually([&] { return differing[2].status().is_outvoted; }));
+    CHECK(differing[2].status().divergences.size() == 2);
     differing[0].remove({3}).get();
     CHECK(eventually([&] { return differing[1].status().divergences.empty(); }));
 }

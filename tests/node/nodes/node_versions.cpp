@@ -445,7 +445,7 @@ TEST_CASE("versions_database_without_a_position_outlasts_a_trial_and_a_failed_mi
     cluster.start(1, {1, 1});
     cluster.start(1, {1, 2, 1});
     cluster.fails_at = "^2";
-    cluster.start(1, {1, 2});
+    cluster.start(1, {1, 2, 2});
     REQUIRE(cluster.stops(1));
     cluster.fails_at.clear();
     cluster.start(1, {1, 2});

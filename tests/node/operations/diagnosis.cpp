@@ -29,6 +29,8 @@ TEST_CASE("probes_turn_at_their_limits") {
         {[](Report& r) { r.has_stopped = true; }, "has stopped", false},
         {[](Report& r) { r.has_stopped = r.has_fault = true; }, "after a fault", false},
         {[](Report& r) { r.lost_disk = true; }, "lost its disk"},
+        {[](Report& r) { r.is_outvoted = true; }, "has diverged from a majority"},
+        {[](Report& r) { r.is_beside_old_cluster = true, r.takes_part = false; }, "still running"},
         {[](Report& r) { r.was_removed = true; }, "was removed"},
         {[](Report& r) { r.takes_part = false; }, "is waiting for all members"},
         {[](Report& r) { r.raft.id = {4}; }, "waiting for it to be added"},

@@ -56,6 +56,8 @@ def test_wiped_sole_member(c):
 
 
 def test_init(c):
+    ends(c.start(1, [*c.members([1]), "2=192.0.2.1:7000"]), 2, "once with --init")
+    assert not os.path.exists("data1/replica")
     ends(c.start(1, ["--init"]), 2, "needs --members or --join")
     for i in 1, 2, 3:
         assert "is initialized" in offline(i, "--init", *c.members())

@@ -227,6 +227,13 @@ class StragglerRun {
         others_.push_back(straggler_);
         if (plan_.remedy == Straggler::release_version) return require_release(cluster_, others_);
         deploy(*straggler_, {}, /*holds_cluster_version=*/false);
+        if (straggler_->holds.empty()) return;
+        await_versions(others_, latest_cluster_version, old_version());
+        await_record();
+        world_.verdict.require(any_other().status().node_version == old_version(),
+                               "a hold outlasts a restart without --hold-version",
+                               [] { return "the version has risen"; });
+        require_release(cluster_, others_);
     }
 
     /// No disk takes the joint configuration for a while. The straggler is still a member then, so

@@ -20,7 +20,9 @@ class UpgradeAudit {
         }
         if (!settle()) return;
         count_situations();
-        await_version(lowest([this](const Deployment& d) { return laws_.version_offered_by(d); }));
+        await_version(
+            std::min(lowest([this](const Deployment& d) { return laws_.version_offered_by(d); }),
+                     lowest_stored_hold()));
         const std::uint64_t known =
             lowest([this](const Deployment& d) { return laws_.release_of(d).version; });
         if (known > laws_.version_in_force()) {
@@ -89,6 +91,16 @@ class UpgradeAudit {
         std::uint64_t version = UINT64_MAX;
         for (const Computer* member : members_)
             version = std::min(version, version_of(member->deployment));
+        return version;
+    }
+
+    /// A hold outlasts its deployment, until the version has risen above it.
+    std::uint64_t lowest_stored_hold() const {
+        std::uint64_t version = UINT64_MAX;
+        for (const Computer* member : members_)
+            if (const auto hold = member->holds.lower_bound(laws_.version_in_force());
+                hold != member->holds.end())
+                version = std::min(version, *hold);
         return version;
     }
 

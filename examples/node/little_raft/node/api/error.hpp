@@ -28,7 +28,7 @@ struct NodeError : std::runtime_error {
         stopping,          ///< This replica stops, or has stopped.
         no_room,           ///< The disks or the logs are full.
         needs_version,     ///< The machine's version or a member's program is too old.
-        takes_no_part,     ///< This replica is no member, has lost data, or awaits a first start.
+        takes_no_part,     ///< This replica is no member, has wrong data, or awaits a first start.
         invalid,           ///< The command or its options are wrong.
         term_is_over,      ///< See NodeSubmitOptions::in_term.
         too_many_keys,     ///< The table of keys or of clients is full.

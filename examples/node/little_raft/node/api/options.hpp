@@ -23,7 +23,8 @@ struct Report;
 struct NodeOptions {
     ReplicaId id = {};           ///< From 1 on.
     std::string directory = {};  ///< This replica's own. It is made if there is none.
-    /// Who begins the cluster, this replica included. It counts only for the first start.
+    /// Who begins the cluster, this replica included. It counts only for the first start. Unless
+    /// all are on loopback, the directory must first be created by Node::recover with `init`.
     std::vector<Member> members = {};
     bool join = false;         ///< Instead of `members`: this replica waits to be added.
     std::string address = {};  ///< host:port for the others. Empty: as in `members`, or as before.
@@ -102,8 +103,9 @@ struct NodeOptions {
     /// From 0 to 1000. A leader transfers to a healthy voter whose priority is above its own.
     std::uint64_t priority = 0;
 
-    /// While this process is a member, the version of the machine does not rise above this, unless
-    /// an operator releases it. So an earlier program can still replace this program.
+    /// While this replica is a member, the version of the machine does not rise above this, unless
+    /// an operator releases it. So an earlier program can still replace this program. The directory
+    /// stores the hold, so it also applies to later starts without this option.
     std::optional<std::uint64_t> hold_version = {};
 
     /// A text for NodeStatus::advertised of all members, such as this replica's address for

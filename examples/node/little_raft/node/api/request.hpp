@@ -36,7 +36,7 @@ struct NodeMemberVersion {
     ReplicaId id = {};
     /// M::node_version; for a member that is down, that of its last process. 0: unknown.
     std::uint64_t node_version = 0;
-    /// The member's NodeOptions::hold_version.
+    /// The member's NodeOptions::hold_version, or the hold that its directory has stored.
     std::optional<std::uint64_t> hold_version = {};
     /// Why this member keeps the next version from coming into force. Empty: it does not, or no
     /// member has a later version.
@@ -53,7 +53,8 @@ struct NodeStatus {
     /// The members, by the latest configuration in this replica's log.
     Membership membership;
     std::string identity;  ///< The cluster's, in hex. Empty until it is known.
-    /// False before a cluster begins, after a lost disk, and if it is contradicted.
+    /// False before a cluster begins, after a lost disk, if it is contradicted, and after a
+    /// recovery while the old cluster still runs.
     bool takes_part = false;
     /// This replica's disk was lost or went back in time, so the replica must be replaced.
     bool lost_disk = false;
@@ -91,6 +92,8 @@ struct NodeStatus {
     std::map<ReplicaId, std::string> advertised = {};
     /// The size of the directory kept/, which has earlier entries for members that lag.
     std::uint64_t kept_log_bytes = 0;
+    /// This replica has diverged from a majority that agrees, and refuses commands and reads.
+    bool is_outvoted = false;
 };
 
 namespace node::detail {

@@ -10,7 +10,7 @@ namespace little_raft::node::detail {
 inline constexpr const char* usage = R"(
   --id N                      this replica's id, a positive integer
   --dir DIRECTORY             this replica's data directory
-  --members ID=HOST:PORT...   all replicas of a new cluster; used only on the first start
+  --members ID=HOST:PORT...   all replicas of a new cluster; beyond loopback, use it with --init
   --join --address HOST:PORT  instead of --members: start as a new replica and wait to be added
   --auto-join HOST:PORT... --address HOST:PORT
                               instead of --id, --members and --join: an empty replica picks a new id

@@ -7,6 +7,7 @@
 
 #include "../domain/acknowledgement.hpp"
 #include "../domain/comparison_gap.hpp"
+#include "../domain/outvoted.hpp"
 #include "../domain/room.hpp"
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
@@ -82,8 +83,10 @@ struct Report {
     std::vector<SnapshotReport> snapshots = {};
     bool changes_members = false;
     bool takes_part = false, lost_disk = false, was_removed = false, is_joining = false;
-    bool is_contradicted = false;  ///< See Contradiction.
-    bool is_left_out = false;      ///< See Bootstrap.
+    bool is_contradicted = false;        ///< See Contradiction.
+    bool is_left_out = false;            ///< See Bootstrap.
+    bool is_outvoted = false;            ///< See Outvoted.
+    bool is_beside_old_cluster = false;  ///< See OldClusterWatch.
     bool is_stopping = false, has_stopped = false, has_fault = false;
 
     Duration sync_wait = {};     ///< The age of the sync that is under way.
@@ -139,6 +142,8 @@ struct Report {
 
 inline constexpr const char* why_left_out =
     "the cluster is running without this replica: start it with --join, and add it";
+inline constexpr const char* why_beside_old_cluster =
+    "the cluster from which this replica was recovered is still running";
 
 inline std::string describe_only_listed(const std::set<ReplicaId>& ids) {
     return fmt::format(
@@ -170,6 +175,7 @@ Report make_report(const Status& status, const auto& transport, auto& storage) {
     report.changes_members = !transport.membership().outgoing.empty();
     report.lost_disk = introduction.disk == introduction.lost;
     report.is_contradicted = storage.contradiction().has_value();
+    report.is_outvoted = storage.outvoted().has_value();
     report.was_removed = transport.was_removed();
     report.is_joining = transport.asks_to_join();
     report.sync_wait = storage.waited();

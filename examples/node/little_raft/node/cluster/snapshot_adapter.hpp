@@ -33,6 +33,7 @@ class SnapshotAdapter {
 
     /// The constructor of Replica has returned: the next snapshot is a leader's.
     void started() { has_started_ = true; }
+    void withhold_snapshots(bool withholds) { withholds_snapshots_ = withholds; }
 
     const SnapshotFailures& snapshot_failures() const { return failures_; }
     const SnapshotFacts& snapshot_facts() const { return facts_; }
@@ -74,9 +75,14 @@ class SnapshotAdapter {
 
     bool has_raft_snapshot_failed() { return failures_.take(); }
 
-    std::optional<Snapshot> get_snapshot() { return sender_.get_snapshot(); }
+    /// Safety: the snapshot of an outvoted replica would spread its state. An empty chunk ends a
+    /// transfer that has begun.
+    std::optional<Snapshot> get_snapshot() {
+        return withholds_snapshots_ ? std::nullopt : sender_.get_snapshot();
+    }
     std::optional<StreamedSnapshot> read_raft_chunk(const StreamedSnapshot& snapshot,
                                                     std::uint64_t offset, std::uint64_t bytes_max) {
+        if (withholds_snapshots_) return StreamedSnapshot{};
         return sender_.read_chunk(snapshot, offset, bytes_max);
     }
     bool append_raft_chunk(StreamedSnapshot& received,
@@ -142,7 +148,7 @@ class SnapshotAdapter {
     SnapshotFailures failures_;
     SnapshotFacts facts_;
     SnapshotFacts being_saved_;  // The part of facts_ that the save covers.
-    bool has_started_ = false;
+    bool has_started_ = false, withholds_snapshots_ = false;
     SnapshotSender<T, Disk> sender_;
     Receiver receiver_;
 };

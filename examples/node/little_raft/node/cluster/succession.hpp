@@ -18,16 +18,19 @@ namespace little_raft::node::detail {
 template <class Transport, class Host>
 class Succession {
  public:
-    /// All that it refers to outlives this. `wake` asks for a turn.
+    /// All that it refers to outlives this. `wake` asks for a turn. See Replica::cancel_transfer.
     Succession(const Status& status, Transport& transport, const Vitals<Transport, Host>& vitals,
                const LeaderTransfer<typename Transport::View>& transfer, std::uint64_t priority,
-               ElectionTimeoutRange timeouts, std::function<void()> wake)
+               ElectionTimeoutRange timeouts, std::function<void()> wake,
+               std::function<void()> cancel_transfer)
         : status_(status),
           transport_(transport),
           vitals_(vitals),
           transfer_(transfer),
           attempt_time_(timeouts.max),
+          stuck_after_(timeouts.min / 2),
           wake_(std::move(wake)),
+          cancel_transfer_(std::move(cancel_transfer)),
           placement_(status, priority, timeouts, transport.logger()) {
         if (priority > 0) transport.announce(placement_.notice());
     }
@@ -83,18 +86,36 @@ class Succession {
 
     /// See Replica::yield_first_campaign.
     bool yields_first_campaign() const {
-        return prefers_other_ || vitals_.has_wrong_clock(status_.id);
+        return prefers_other_ || vitals_.has_wrong_clock(status_.id) ||
+               vitals_.condition_of(status_.id).is_outvoted;
     }
 
     /// Called while this replica stops. Returns whether it leads and has a successor. The successor
     /// is asked to take over if it has heard a message that was sent after `since`.
-    bool hand_over(Time since, bool can_wait) {
-        const std::optional<ReplicaId> successor =
-            leads() ? best_successor(can_wait) : std::nullopt;
-        if (!successor) return false;
-        if (little_raft::detail::find_peer(status_.progress, *successor)->last_contact >= since)
-            transfer_to(*successor);
+    ///
+    /// Liveness: a successor that neither stores entries nor campaigns is passed over. Either step
+    /// takes it about one sync.
+    bool hand_over(Time since, Duration usual_sync, Time now) {
+        const std::optional<ReplicaId> best =
+            leads() ? best_successor(/*can_wait=*/true, passed_over_) : std::nullopt;
+        if (!best) return false;
+        if (!heir_ || !progress_of(heir_->id) || (!heir_->is_asked && heir_->id != *best))
+            choose_heir(*best, now);
+        const Index stored = progress_of(heir_->id)->match_index;
+        if (std::exchange(heir_->stored, stored) < stored) heir_->progressed_at = now;
+        if (now >= heir_->progressed_at + stuck_after_ + 2 * usual_sync) pass_over_heir(now);
+        if (progress_of(heir_->id)->last_contact < since) return true;
+        transfer_to(heir_->id);
+        if (!std::exchange(heir_->is_asked, true)) wake_();
         return true;
+    }
+
+    /// As hand_over(), for a replica that ends after one more poll.
+    bool hand_over_at_once() {
+        const std::optional<ReplicaId> successor =
+            leads() ? best_successor(/*can_wait=*/false) : std::nullopt;
+        if (successor) transfer_to(*successor);
+        return successor.has_value();
     }
 
  private:
@@ -105,13 +126,25 @@ class Succession {
         no_room,
         no_room_to_delete,
         wrong_clock,
+        outvoted,
         cannot_vote
+    };
+
+    /// The successor that a stopping leader waits for.
+    struct Heir {
+        ReplicaId id;
+        Index stored;
+        Time progressed_at;
+        bool is_asked = false;
     };
 
     /// All disks may fill at once. Within this time, each replica measures its room, and is asked.
     static constexpr std::chrono::milliseconds time_to_confirm{2500};
 
     bool leads() const { return status_.leader == status_.id; }
+    const Progress* progress_of(ReplicaId id) const {
+        return little_raft::detail::find_peer(status_.progress, id);
+    }
     bool can_elect(Time now) const {
         return vitals_.is_majority(
             [&](ReplicaId id) { return ailment_of(id, now) < Ailment::cannot_vote; });
@@ -119,10 +152,11 @@ class Succession {
 
     /// Only a leader can judge others. The last report of a silent voter proves nothing.
     Ailment ailment_of(ReplicaId id, Time now) const {
-        const Progress* peer = little_raft::detail::find_peer(status_.progress, id);
+        const Progress* peer = progress_of(id);
         const bool responds = id == status_.id || (peer && now < peer->responded + attempt_time_);
         const ReplicaCondition condition = vitals_.condition_of(id);
         if (!responds || !condition.can_store_vote) return Ailment::cannot_vote;
+        if (condition.is_outvoted) return Ailment::outvoted;
         if (vitals_.has_wrong_clock(id)) return Ailment::wrong_clock;
         if (vitals_.room_of(id).freeing == 0) return Ailment::no_room_to_delete;
         if (vitals_.room_of(id).usual == 0) return Ailment::no_room;
@@ -137,6 +171,7 @@ class Succession {
             (own.usual == 0 && majority.usual > 0) || (own.freeing == 0 && majority.freeing > 0);
         refuses_since_ = refuses_alone ? std::min(refuses_since_, now) : never;
         if (!leads()) return nullptr;
+        if (vitals_.condition_of(status_.id).is_outvoted) return "it has diverged from a majority";
         if (vitals_.has_wrong_clock(status_.id))
             return "its clock differs from the clocks of a majority";
         if (refuses_since_ <= now - time_to_confirm) return "its disk or its log is full";
@@ -175,6 +210,25 @@ class Succession {
         });
     }
 
+    void choose_heir(ReplicaId id, Time now) {
+        if (heir_ && heir_->is_asked) cancel_transfer_();
+        heir_ = {.id = id, .stored = progress_of(id)->match_index, .progressed_at = now};
+    }
+
+    /// The voters take turns, except for those that are further behind than the present heir.
+    void pass_over_heir(Time now) {
+        passed_over_.insert(heir_->id);
+        const ReplicaId next = best_successor(/*can_wait=*/true, passed_over_).value();
+        if (passed_over_.contains(next) || progress_of(next)->match_index < heir_->stored) {
+            passed_over_.clear();
+            heir_->progressed_at = now;
+            return;
+        }
+        transport_.logger().info("replica {} has not taken over as leader; trying replica {}",
+                                 heir_->id.value, next.value);
+        choose_heir(next, now);
+    }
+
     void transfer_to(ReplicaId successor) {
         transport_.transfer_to(successor);
         if (std::exchange(handed_over_in_, status_.term) == status_.term) return;
@@ -186,13 +240,15 @@ class Succession {
     Transport& transport_;
     const Vitals<Transport, Host>& vitals_;
     const LeaderTransfer<typename Transport::View>& transfer_;
-    Duration attempt_time_;
-    std::function<void()> wake_;
+    Duration attempt_time_, stuck_after_;
+    std::function<void()> wake_, cancel_transfer_;
     LeaderPlacement placement_;
     bool prefers_other_ = false;
     Time refuses_since_ = never, gives_way_at_ = {};
     Term handed_over_in_;
     std::set<ReplicaId> tried_;  // The voters that have had their turn; see next_successor().
+    std::optional<Heir> heir_;
+    std::set<ReplicaId> passed_over_;  // The earlier heirs of the present round.
 };
 
 }  // namespace little_raft::node::detail

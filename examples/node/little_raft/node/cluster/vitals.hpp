@@ -22,6 +22,7 @@ struct ReplicaCondition {
     bool has_wrong_clock = false;  ///< See ClockCheck::judge_own_clock.
     bool has_overdue_log = false;  ///< See FullLog.
     bool has_full_log = false;     ///< Its log, and not its disk, leaves no room for commands.
+    bool is_outvoted = false;      ///< See Outvoted.
 
     bool operator==(const ReplicaCondition&) const = default;
 };

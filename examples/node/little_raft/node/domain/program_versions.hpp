@@ -19,7 +19,7 @@ inline constexpr std::uint64_t first_node_version = 1;
 struct ProgramVersions {
     std::uint64_t min = first_node_version;  ///< M::node_version_min.
     std::uint64_t max = first_node_version;  ///< M::node_version.
-    std::uint64_t hold = 0;                  ///< The process's --hold-version, or 0 without it.
+    std::uint64_t hold = 0;                  ///< The replica's --hold-version, or 0 without it.
 
     bool has(std::uint64_t version) const { return min <= version && version <= max; }
     /// The highest version that this process agrees to.

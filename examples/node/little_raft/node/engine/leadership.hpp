@@ -19,8 +19,8 @@ class Leadership {
         : keeper_(keeper), proposals_(proposals), status_(status), log_(std::move(log)) {}
 
     /// Called after each poll. Returns when it needs the next poll.
-    Time advance(Time now, bool is_stopping) {
-        const bool leads = status_.role == Role::leader && !is_stopping;
+    Time advance(Time now, bool is_out_of_service) {
+        const bool leads = status_.role == Role::leader && !is_out_of_service;
         if (!leads || status_.term != term_) end();
         if (!leads) return never;
         if (std::exchange(term_, status_.term) != status_.term) own_entry_ = status_.last_log_index;

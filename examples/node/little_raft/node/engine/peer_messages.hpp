@@ -28,6 +28,8 @@ struct AnswerReport {
     Index after = {}, last = {};
     std::uint64_t digest = 0;
     std::uint64_t answer_type = 0;  ///< See Service::answer_type.
+    bool wants_reply = false;
+    bool is_outvoted = false;  ///< The sender's digest counts in no majority. See Ballots.
 };
 
 /// The sender's state at an entry of verify().
@@ -38,6 +40,7 @@ struct StateReport {
     std::string why_not = {};
     bool wants_reply = false;
     std::uint64_t state_type = 0;  ///< See Service::state_type.
+    bool is_outvoted = false;      ///< As in AnswerReport.
 };
 
 /// The receiver was not connected to the sender when these entries were committed. So nobody waits

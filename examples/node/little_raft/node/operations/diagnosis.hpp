@@ -62,6 +62,8 @@ inline std::string why_not_ready(const Report& report) {
     if (report.is_stopping) return "this replica is stopping";
     if (report.lost_disk) return "this replica has lost its disk, and must be replaced";
     if (report.is_contradicted) return why_contradicted;
+    if (report.is_outvoted) return why_outvoted;
+    if (report.is_beside_old_cluster) return why_beside_old_cluster;
     if (report.is_left_out) return why_left_out;
     if (report.was_removed) return "this replica was removed from the cluster";
     if (!report.takes_part)

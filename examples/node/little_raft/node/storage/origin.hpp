@@ -6,6 +6,7 @@
 
 #include "../domain/acknowledgement.hpp"
 #include "../domain/bootstrap_mark.hpp"
+#include "../domain/outvoted.hpp"
 #include "../domain/program_versions.hpp"
 #include "../util/limits.hpp"
 #include "files.hpp"
@@ -50,6 +51,11 @@ struct Origin {
     std::optional<Contradiction> contradiction = {};
     /// For so long after a start, a leader's lease may count on this replica. See LeaseGuard.
     std::chrono::nanoseconds lease_timeout = {};
+    // Version 0.7.0 ignores the following, and drops them when it writes the file.
+    std::uint64_t hold_version = 0;  ///< The last --hold-version, or 0.
+    /// The identity of the cluster from which a recovery has taken the data. See OldClusterWatch.
+    std::string former_identity = {};
+    std::optional<Outvoted> outvoted = {};
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";

@@ -53,6 +53,12 @@ class ReplicaFile {
         save();
     }
 
+    /// A recovery clears this too, because the operator has then chosen this replica's state.
+    const std::optional<detail::Outvoted>& outvoted() const { return origin_.outvoted; }
+    void save_outvoted(const std::optional<detail::Outvoted>& outvoted) {
+        if (std::exchange(origin_.outvoted, outvoted) != outvoted) save();
+    }
+
     /// The cluster's identity, or empty if unknown. It is durable before any later snapshot.
     const std::string& identity() const { return origin_.identity; }
     /// Records the first identity, or the identity that a recovery has announced. Safety: any other
@@ -65,6 +71,7 @@ class ReplicaFile {
         if (identity == origin_.next_identity) {
             origin_.forgotten.reset();
             origin_.contradiction.reset();
+            origin_.outvoted.reset();
         }
         origin_.identity = identity;
         save();
@@ -74,6 +81,11 @@ class ReplicaFile {
         origin_.next_identity = identity;
         origin_.mark = {};
         save();
+    }
+    /// See Origin::former_identity.
+    const std::string& former_identity() const { return origin_.former_identity; }
+    void save_former_identity(const std::string& identity) {
+        if (std::exchange(origin_.former_identity, identity) != identity) save();
     }
     /// A recovery may be about to give this replica another address.
     void expect_move() {
@@ -108,6 +120,11 @@ class ReplicaFile {
     std::uint64_t durable_node_version() const { return writer_.durable_node_version(); }
     void save_node_version(std::uint64_t version) {
         if (std::exchange(origin_.node_version, version) != version) save();
+    }
+
+    /// The last --hold-version, until the version has risen above it. Otherwise 0.
+    std::uint64_t held_version() const {
+        return origin_.hold_version >= origin_.node_version ? origin_.hold_version : 0;
     }
 
     /// See Origin::empty_database_version.
@@ -153,6 +170,8 @@ class ReplicaFile {
         if (!found_ && log.exists) throw DiskError::of_damage(path_ + " is missing");
         if (found_) take_found(options, log);
         take_start(options, log);
+        if (options.hold_version >= origin_.node_version)
+            origin_.hold_version = options.hold_version;
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = not_drawn;
         if (!found_ || to_bytes(*found_) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
         writer_.on_durable(origin_);

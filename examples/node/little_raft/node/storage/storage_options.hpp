@@ -20,6 +20,8 @@ struct StorageOptions {
     std::uint64_t cluster_version_max = detail::first_cluster_version;
     /// Once the directory needs this cluster version, the log is written in its second format.
     std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
+    /// It replaces the stored hold, unless the application version is already above it.
+    std::uint64_t hold_version = 0;
 };
 
 }  // namespace little_raft::node

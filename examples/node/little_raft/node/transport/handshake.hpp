@@ -56,9 +56,11 @@ struct Introduction {
     /// It takes no part; see Contradiction.
     bool is_contradicted = false;
     bool takes_vitals = false;  ///< See Vitals.
-    /// On the wire, the last two fields are the highest bits of `abilities`.
+    bool has_leader = false;    ///< Only in a dialer's hello. See OldClusterWatch.
+    /// On the wire, the last three fields are bits of `abilities`, around those of LeaseGuard.
     static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
     static constexpr std::uint64_t vitals_bit = std::uint64_t{1} << 62;
+    static constexpr std::uint64_t leader_bit = std::uint64_t{1} << 39;
 
     ProgramNotice program_or_default() const {
         return program.value_or(
@@ -85,8 +87,8 @@ struct Introduction {
             .number(starts_tls);
         const bool writes_placement = placement || program;
         const bool writes_flag = takes_acknowledgements || writes_placement;
-        const std::uint64_t bits =
-            abilities | (is_contradicted ? contradicted_bit : 0) | (takes_vitals ? vitals_bit : 0);
+        const std::uint64_t bits = abilities | (is_contradicted ? contradicted_bit : 0) |
+                                   (takes_vitals ? vitals_bit : 0) | (has_leader ? leader_bit : 0);
         if (bits != 0 || you_acknowledged || writes_flag) Writer(out).number(bits);
         if (you_acknowledged || writes_flag) write(you_acknowledged, out);
         if (writes_flag) Writer(out).number(takes_acknowledgements);
@@ -119,7 +121,8 @@ struct Introduction {
         }
         parsed.starts_tls = reader.remaining() > 0 && reader.number() == 1;
         const std::uint64_t bits = reader.remaining() > 0 ? reader.number() : 0;
-        parsed.abilities = bits & ~(contradicted_bit | vitals_bit);
+        parsed.abilities = bits & ~(contradicted_bit | vitals_bit | leader_bit);
+        parsed.has_leader = (bits & leader_bit) != 0;
         parsed.takes_vitals = (bits & vitals_bit) != 0;
         parsed.is_contradicted = (bits & contradicted_bit) != 0;
         if (reader.remaining() > 0) parsed.you_acknowledged = read_acknowledgement(reader);

@@ -63,7 +63,9 @@ class PeerConnections {
           known_roster_(roster),
           known_leader_(leader),
           introductions_(std::move(introductions)),
-          screen_(std::move(screen)) {}
+          screen_(std::move(screen)) {
+        endpoint_.has_leader = [this] { return known_leader_.has_value(); };
+    }
     PeerConnections(const PeerConnections&) = delete;
     ~PeerConnections() { stop(); }
 
@@ -132,6 +134,10 @@ class PeerConnections {
     /// The handler returns the reply.
     void take_join_requests(std::function<std::string(ReplicaId, const Address&)> handler) {
         listener_.on_join_request = std::move(handler);
+    }
+    /// See Listener::on_other_cluster.
+    void watch_other_clusters(std::function<void(const Introduction&)> handler) {
+        listener_.on_other_cluster = std::move(handler);
     }
 
     /// A note is any bytes that you want to tell another replica. It arrives once or not at all,

@@ -9,8 +9,8 @@
 
 #include <map>
 
-#include "../peer_messages.hpp"
 #include "../state/command_runner.hpp"
+#include "ballots.hpp"
 
 namespace little_raft::node::detail {
 
@@ -83,6 +83,15 @@ class AnswerComparison {
           divergences_(divergences),
           send_(std::move(send)) {}
 
+    std::function<void(ReplicaId, const DigestPair&)> on_compared = [](ReplicaId, const auto&) {};
+
+    /// Returns nothing unless this process has applied all of those entries.
+    std::optional<std::uint64_t> digest_of(const DigestScope& scope) const {
+        const AnswerHistory* history = history_for({.answer_type = scope.type});
+        if (!history || scope.last > status_.last_applied) return std::nullopt;
+        return history->digest_of(scope.after, scope.last);
+    }
+
     void on(ReplicaId from, const AnswerReport& report) {
         if (!history_for(report)) return;
         std::deque<AnswerReport>& waiting = peers_[from].waiting;
@@ -143,10 +152,17 @@ class AnswerComparison {
 
     /// A new difference is answered with this replica's digest, so the sender raises an alarm too.
     void compare(ReplicaId other, AnswerReport report) {
-        const AnswerHistory* history = history_for(report);
-        const auto own = history ? history->digest_of(report.after, report.last) : std::nullopt;
-        if (!own || *own == report.digest) return;
-        if (!divergences_.add(other, report.after, report.last, /*of_state=*/false)) return;
+        const DigestScope scope{
+            .after = report.after, .last = report.last, .type = report.answer_type};
+        const std::optional<std::uint64_t> own = digest_of(scope);
+        if (!own) return;
+        on_compared(other, {.scope = scope,
+                            .own = *own,
+                            .theirs = report.digest,
+                            .is_from_outvoted = report.is_outvoted});
+        const bool is_new = *own != report.digest &&
+                            divergences_.add(other, report.after, report.last, /*of_state=*/false);
+        if (!std::exchange(report.wants_reply, false) && !is_new) return;
         report.digest = *own;
         send_(other, report);
     }

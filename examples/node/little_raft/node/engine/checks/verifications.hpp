@@ -30,6 +30,8 @@ class Verifications {
         keeper_.digests().begin_after(status_.term, status_.last_log_index);
     }
 
+    std::function<void(ReplicaId, const DigestPair&)> on_compared = [](ReplicaId, const auto&) {};
+
     bool is_idle() const { return !pending_; }
 
     void add(Call call) {
@@ -62,6 +64,7 @@ class Verifications {
         const bool is_compared = is_alike && theirs.digest && own.digest;
         const bool is_same = is_compared && theirs.digest->value == own.digest->value;
         if (is_compared) record_result(from, own, is_same);
+        if (is_compared) on_compared(from, pair_of(own, theirs));
         if (!pending_ || pending_->result.index != theirs.index ||
             !pending_->heard.insert(from).second)
             return;
@@ -127,6 +130,14 @@ class Verifications {
                 .digest = digest,
                 .why_not = std::move(why_not),
                 .state_type = service_.state_type};
+    }
+
+    static DigestPair pair_of(const StateReport& own, const StateReport& theirs) {
+        return {.scope = {.last = own.index, .of_state = true, .type = own.state_type},
+                .own = own.digest->value,
+                .theirs = theirs.digest->value,
+                .is_partial = own.digest->is_partial,
+                .is_from_outvoted = theirs.is_outvoted};
     }
 
     /// Proposes the entry, and repeats it because it may be lost. Each copy stops all replicas for

@@ -22,7 +22,8 @@ class Registrar {
     }
 
     /// Reports this program. A leader proposes the missing records, and then returns true.
-    bool advance(Time now) {
+    bool advance(const ProgramVersions& versions, Time now) {
+        own_.versions = versions;  // A stored hold can end while the process runs.
         if (!leads()) unrecorded_.clear();
         if (cluster_.version < minimum_cluster_version || !status_.leader) return false;
         if (context_.view.members().contains(status_.id) && !is_recorded(status_.id, own_))

@@ -51,6 +51,7 @@ class Upgrades {
     /// Announces this program, surveys the members, and proposes what is due. Returns true if a
     /// poll must follow. Called at the start, periodically, and when the ClusterState changes.
     bool advance(Time now) {
+        own_.hold = hold();
         if (own_ != ProgramVersions{})
             peers_.announce_program(
                 {own_, storage_.identity().empty() ? 0 : storage_.node_version()});
@@ -60,7 +61,7 @@ class Upgrades {
         if (!admits_calls_) admits_calls_ = has_waited_for_upgrades(survey, now);
         if (const std::uint64_t version = releases_.advance(survey)) ask_leader(version, now);
         const bool has_proposed = maybe_propose(survey);
-        return registrar_.advance(now) || has_proposed;
+        return registrar_.advance(own_, now) || has_proposed;
     }
 
  private:
@@ -69,6 +70,11 @@ class Upgrades {
                                                  .at_least = std::chrono::seconds(3)};
 
     bool leads() const { return status_.leader == status_.id; }
+
+    /// An option that the version has passed still holds back the next version.
+    std::uint64_t hold() const {
+        return std::max(context_.options.hold_version.value_or(0), storage_.held_version());
+    }
 
     void publish(const VersionSurvey& survey) {
         published_ = survey;
@@ -120,7 +126,7 @@ class Upgrades {
     const Status& status_ = context_.status;
     const ClusterState& cluster_ = context_.keeper.state().cluster;
     const Service& service_ = context_.keeper.state().service();
-    const ProgramVersions own_ = service_.versions(context_.options.hold_version.value_or(0));
+    ProgramVersions own_ = service_.versions(hold());
 
     Registrar<Env> registrar_{context_, proposals_, {own_, service_.shape}};
     VersionReleases<Env> releases_{context_};

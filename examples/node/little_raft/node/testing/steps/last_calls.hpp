@@ -34,9 +34,9 @@ class LastCalls {
         verify("verify finds equal states", &NodeVerification::same, members_.size());
         if (members_.size() > 1 && chosen_.run()) diverge();
         for (Computer* other : cluster_.active())
-            if (other != &chosen_) other->crash(false, indefinitely);
+            if (other != &correct_) other->crash(false, indefinitely);
         require_success("a local read needs no majority", [this](const auto& on_end) {
-            clients_.read_local(chosen_, timeout, on_end);
+            clients_.read_local(correct_, timeout, on_end);
         });
     }
 
@@ -137,10 +137,55 @@ class LastCalls {
                        has_alarm(*other, chosen_, last_alike);
             }));
         });
+        if (can_be_outvoted() && compares_all_answers()) require_fence();
         if (!chosen_.run()) return;
         chosen_.run()->machine.state_diverges = true;
         verify("verify finds different states", &NodeVerification::different, members_.size() - 1);
         ++world_.reached["a divergence"];
+        if (can_be_outvoted()) require_fence();
+    }
+
+    /// Whether at least two other members run, and have a majority of the votes.
+    bool can_be_outvoted() const {
+        std::ptrdiff_t surplus = 0;
+        for (const Member& member : chosen_.status().membership.members) {
+            const bool agrees = std::any_of(members_.begin(), members_.end(), [&](Computer* one) {
+                return one != &chosen_ && one->id == member.id;
+            });
+            if (!member.learner) surplus += agrees ? 1 : -1;
+        }
+        return members_.size() > 2 && surplus > 0;
+    }
+
+    bool compares_all_answers() const {
+        const std::vector<NodeComparisonGap> gaps = chosen_.status().comparison_gaps;
+        return std::all_of(gaps.begin(), gaps.end(), std::mem_fn(&NodeComparisonGap::of_state));
+    }
+
+    /// The replica that differs must stop serving and leading, while the others go on.
+    void require_fence() {
+        require_success("a replica that differs from a majority is outvoted", [this](auto on_end) {
+            clients_.submit(correct_, world_.draw_command(), timeout, [this, on_end](bool is_done) {
+                on_end(is_done && chosen_.status().is_outvoted);
+            });
+        });
+        const Clients::OnEnd must_fail = [&verdict = world_.verdict,
+                                          id = chosen_.id](bool is_done) {
+            verdict.require(!is_done, "an outvoted replica serves nothing",
+                            [id] { return fmt::format("violated on replica {}", id.value); });
+        };
+        clients_.submit(chosen_, world_.draw_command(), timeout, must_fail);
+        clients_.read(chosen_, timeout, must_fail);
+        clients_.read_local(chosen_, timeout, must_fail);
+        clients_.watch(chosen_, 0, timeout, must_fail);
+        clients_.backup(chosen_, timeout, must_fail);
+        require_success("an outvoted replica leaves the leadership to another", [this](
+                                                                                    auto on_end) {
+            clients_.submit(correct_, world_.draw_command(), timeout, [this, on_end](bool is_done) {
+                on_end(is_done && chosen_.status().raft.role != Role::leader);
+            });
+        });
+        ++world_.reached["an outvoted replica"];
     }
 
     SimulatedCluster& cluster_;
@@ -148,6 +193,8 @@ class LastCalls {
     Clients& clients_ = cluster_.clients;
     std::vector<Computer*> members_;
     Computer& chosen_ = *members_[world_.random.index(members_.size())];
+    /// It is another member than `chosen_`, unless there is only one.
+    Computer& correct_ = *(members_.front() == &chosen_ ? members_.back() : members_.front());
 };
 
 }  // namespace little_raft::node::detail::simulation

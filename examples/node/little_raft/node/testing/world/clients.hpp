@@ -365,7 +365,8 @@ class Clients {
                 return run.was_asked_to_stop || run.loop->status().stopped;
             case Reason::takes_no_part:
                 return at.has_lost_data || may_be_removed(at.id) || world_.setup.uses_auto_join ||
-                       !at.is_initial_member() || run.loop->status().raft.last_applied == Index{};
+                       world_.diverged == at.id || !at.is_initial_member() ||
+                       run.loop->status().raft.last_applied == Index{};
             case Reason::invalid:
                 return false;
             case Reason::timeout:

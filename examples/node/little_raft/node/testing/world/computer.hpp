@@ -87,6 +87,7 @@ class Computer {
     bool holds_cluster_version = false, has_run_without_hold = false;
     Deployment deployment;  ///< The next process runs this deployment, if there is a rollout.
     bool has_run_new_release = false;
+    std::set<std::uint64_t> holds;  ///< Each --hold-version that its directory may have stored.
     bool was_refused = false;  ///< A process of this deployment has stopped because of its release.
     bool repeats_first_command_line = true;
     Duration next_save_takes = {};
@@ -161,6 +162,7 @@ class Computer {
         if (holds_cluster_version) options.cluster_version_max = minimum_cluster_version;
         options.accept_changed_types = accepts_changed_types;
         options.hold_version = deployment.hold;
+        if (deployment.hold) holds.insert(*deployment.hold);
         options.priority = world_.setup.priority_of(id);
         options.on_event = [this](const Event& event) {
             if (event.level >= Event::warning) warnings.append(event.text) += '\n';

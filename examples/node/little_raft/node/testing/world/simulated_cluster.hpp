@@ -223,6 +223,10 @@ class SimulatedCluster {
                                           computer.id.value, found.of_state ? "states" : "answers",
                                           found.other.value);
                                   });
+        world.verdict.require(!status.is_outvoted || world.diverged == computer.id,
+                              "a correct replica is never outvoted", [&] {
+                                  return fmt::format("violated on replica {}", computer.id.value);
+                              });
         const auto& work = computer.run()->machine.leadership();
         world.verdict.require(
             !work || (status.raft.role == Role::leader && status.raft.term == work->term),

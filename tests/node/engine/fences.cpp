@@ -1,0 +1,187 @@
+// Replicas that must not serve: one that differs from a majority, and one that was recovered while
+// its old cluster still runs.
+//
+// Labels: slow long_with_sanitizers
+#include "little_raft/node/operations/diagnosis.hpp"
+#include "tests/node/fixtures/loop_cluster.hpp"
+
+namespace {
+
+using namespace loop_tests;
+
+/// A replica that has a fee appends that to its state with each command.
+struct Charging : LoopCluster {
+    explicit Charging(std::uint64_t voters = 3) : LoopCluster(voters, 50ms) {
+        for_each([this](LoopSite& site) {
+            site.service.apply = [&site, &fee = fees[site.options.id.value]](std::string_view add) {
+                site.text += std::string(add) + fee;
+                const auto digest = static_cast<std::uint32_t>(Digest().add(site.text).value());
+                return Answer{.bytes = site.text, .digest = digest};
+            };
+        });
+    }
+
+    void write(std::uint64_t id) { REQUIRE(finish(id, {Call::submit, "x"}, 5s).kind == "done"); }
+    /// The ids of the running replicas that are outvoted after a while.
+    std::string outvoted() {
+        run_for(3s);
+        std::string ids;
+        for_each([&](LoopSite& site) {
+            if (site.loop && site.status().is_outvoted)
+                ids += std::to_string(site.options.id.value);
+        });
+        return ids;
+    }
+    void require_refusals(std::uint64_t id, const char* why) {
+        for (const Call::Kind kind : {Call::submit, Call::read, Call::read_local})
+            CHECK(finish(id, {kind, "y"}).is("not_done", why));
+        CHECK(finish(id, {Call::backup, "/backups/wrong"}).is("not_done", why));
+    }
+    /// Forces a new cluster from the directory of that replica, and starts it.
+    void recover(std::uint64_t id) {
+        kill(id);
+        LoopSite& site = (*this)[id];
+        site.text.clear();
+        site.options.members.clear();
+        site.process = make_process(id, site.volume);
+        {
+            const simulation::InProcess inside(site.process.get());
+            NodeOptions alone = site.options;
+            alone.alone = true;
+            REQUIRE(simulation::run_simulated_offline(alone, site.service).first);
+        }
+        start(id);
+    }
+
+    std::map<std::uint64_t, std::string> fees;
+};
+
+}  // namespace
+
+TEST_CASE("outvoted_replica_refuses_calls_and_gives_up_the_leadership") {
+    for (const std::uint64_t odd : {1U, 3U}) {
+        CAPTURE(odd);
+        Charging cluster;
+        cluster[odd].options.priority = 1;
+        cluster[odd].monitor.emplace("name", simulation::SimulatedClock::now);
+        cluster.begin();
+        const Ending& watch = cluster.ask(odd, cluster.watch(odd, "never"));
+        cluster.fees[odd] = "!";
+        cluster.write(2);
+        CHECK(cluster.outvoted() == std::to_string(odd));
+        CHECK(watch.is("not_done", "diverged"));
+        cluster.require_refusals(odd, "diverged");
+        CHECK(why_not_ready(cluster[odd].monitor->last_report()) == why_outvoted);
+        CHECK(why_not_live(cluster[odd].monitor->last_report()).empty());
+        CHECK(cluster.finish(2, {Call::transfer, {}, {{odd}}}).is("refused", "diverged"));
+        const Term term = cluster[2].status().raft.term;
+        cluster.run_for(90s);
+        CHECK(cluster[2].status().raft.term == term);
+        CHECK(cluster[odd].status().raft.role == Role::follower);
+
+        cluster.kill(4 - odd);  // The majority now needs its vote.
+        cluster.run_for(5s);
+        CHECK(cluster.finish(2, {Call::submit, "z"}).is("done", "xz"));
+        CHECK(cluster[2].status().raft.role == Role::leader);
+    }
+}
+
+TEST_CASE("outvoted_replica_stays_so_until_it_is_proved_right") {
+    Charging cluster;
+    cluster.begin();
+    cluster.write(1);
+    cluster.fees[3] = "!";
+    cluster.write(1);
+    REQUIRE(cluster.outvoted() == "3");
+    std::string expected = "3";
+    SUBCASE("a restart alone") {
+        for (const std::uint64_t id : {1U, 2U}) cluster.kill(id);
+        cluster.start(3);
+        cluster.require_refusals(3, "diverged");
+        for (const std::uint64_t id : {1U, 2U}) cluster.start(id);
+    }
+    SUBCASE("a rollback that replays the log") {
+        cluster.fees[3].clear();
+        cluster.start(3);
+        expected = "";
+    }
+    SUBCASE("a rollback after a snapshot of the wrong state") {
+        REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+        cluster.fees[3].clear();
+        cluster.start(3);
+        cluster.finish(3, {Call::verify});
+    }
+    SUBCASE("verify finds the majority's state") {
+        cluster.fees[3].clear();
+        cluster[3].text = cluster[1].text;
+        cluster.finish(1, {Call::verify});
+        expected = "";
+    }
+    SUBCASE("the operator forces a new cluster from it") {
+        for (const std::uint64_t id : {1U, 2U}) cluster.kill(id);
+        cluster.recover(3);
+        expected = "";
+    }
+    CHECK(cluster.outvoted() == expected);
+    CHECK(cluster.finish(3, {Call::read}).kind == (expected.empty() ? "done" : "not_done"));
+}
+
+TEST_CASE("outvoted_is_a_replica_whose_state_differs_whoever_verifies") {
+    for (const std::uint64_t asked : {1U, 2U, 3U}) {
+        Charging cluster;
+        cluster.begin();
+        cluster[3].text = "other";
+        cluster.finish(asked, {Call::verify});
+        CHECK(cluster.outvoted() == "3");
+    }
+}
+
+TEST_CASE("outvoted_is_nobody_without_an_agreeing_majority") {
+    Charging cluster;
+    cluster.begin();
+    cluster.fees[3] = "!";
+    bool has_witness = false;
+    SUBCASE("all differ") { cluster.fees[2] = "?"; }
+    SUBCASE("the witness is down") { cluster.kill(2), has_witness = true; }
+    cluster.write(1);
+    CHECK(cluster.outvoted() == "");
+    CHECK(!cluster[3].status().divergences.empty());
+    cluster.start(2);
+    cluster.run_for(10s);
+    CHECK(cluster.outvoted() == (has_witness ? "3" : ""));
+}
+
+TEST_CASE("outvoted_replica_counts_in_no_majority") {
+    Charging cluster;
+    cluster.begin();
+    cluster.fees[3] = "!";
+    cluster.write(1);
+    REQUIRE(cluster.outvoted() == "3");
+    cluster.fees[2] = "!";
+    cluster[2].text = cluster[3].text;
+    cluster.write(1);
+    CHECK(cluster.outvoted() == "3");
+}
+
+TEST_CASE("recovered_replica_serves_only_while_its_old_cluster_has_no_leader") {
+    Charging cluster;
+    cluster.begin();
+    cluster.write(3);
+    cluster.kill(3);
+    cluster.run_for(10s);  // The others now dial at their slowest pace.
+    cluster.recover(3);
+    CHECK(cluster.finish(3, {Call::submit, "y"}).is("not_done", "still running"));
+    for (int seconds = 0; seconds < 20; ++seconds) {
+        cluster.run_for(1s);
+        cluster.require_refusals(3, "still running");
+    }
+    CHECK(!cluster[3].status().raft.leader);
+    cluster.write(1);
+
+    cluster.kill(2);
+    cluster.run_for(8s);
+    CHECK(cluster.finish(3, {Call::submit, "z"}).is("done", "xz"));
+    cluster.start(2);
+    cluster.run_for(4s);
+    cluster.require_refusals(3, "still running");
+}
