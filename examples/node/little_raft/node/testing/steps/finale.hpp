@@ -225,13 +225,25 @@ class Finale {
                 [&] { return fmt::format("violated on replica {}", member->id.value); });
     }
 
+    /// Whether a hold of an earlier deployment may be all that keeps the version from rising.
+    bool needs_release(const std::vector<Computer*>& all) const {
+        const NodeStatus status = all.front()->status();
+        return world_.upgrade_laws && all.size() == status.membership.members.size() &&
+               status.node_version < world_.upgrade_laws->release_of({}).version &&
+               std::any_of(all.begin(), all.end(), [&](const Computer* member) {
+                   return member->holds.contains(status.node_version);
+               });
+    }
+
     /// Waits until all work is done, compares the states, and runs the last checks. Commands go on
     /// meanwhile, because a log that was kept for a follower is cut only at the next snapshot.
     void come_to_rest() {
         auto is_over = [&] {
             if (find_unfinished().empty() || !has_healthy_majority()) return true;
-            if (const auto all = members(); !all.empty() && !cluster_.clients.has_open_calls())
-                cluster_.clients.submit(*all.front(), world_.draw_command(), 10s);
+            const std::vector<Computer*> all = members();
+            if (all.empty() || cluster_.clients.has_open_calls()) return false;
+            if (needs_release(all)) cluster_.clients.release_version(*all.front(), 10s);
+            cluster_.clients.submit(*all.front(), world_.draw_command(), 10s);
             return false;
         };
         const bool has_ended = cluster_.run_until(is_over, recovery_time);
