@@ -1,0 +1,128 @@
+// Tells a retry from a different command that reuses the key. The caller's thread computes the
+// digest, the log carries it among the command's conditions, and the key table stores it.
+#ifndef LITTLE_RAFT_NODE_COMMAND_DIGEST_HPP
+#define LITTLE_RAFT_NODE_COMMAND_DIGEST_HPP
+
+#include "member_defaults.hpp"
+
+namespace little_raft::node::detail {
+
+/// A retry may come from another version of the application. So this leaves out what Digest leaves
+/// out, and also the fields at the end of each struct that have their default values.
+/// The result is a stored format.
+class CommandDigest {
+ public:
+    /// Version 0.7.0 has stored no digests. No command has this value.
+    static constexpr std::uint64_t unknown = 0;
+
+    template <class Command>
+    static std::uint64_t of(const Command& command,
+                            const std::optional<std::string>& fingerprint = {}) {
+        CommandDigest walk;
+        std::uint64_t digest = walk.of_item(command, 0) & command_bits;
+        if (fingerprint)
+            digest |=
+                (Digest().add_bytes(*fingerprint).value() & fingerprint_bits) | has_fingerprint;
+        return digest | (walk.is_partial_ ? is_partial : 0) | is_known;
+    }
+
+    /// Whether two commands may be attempts of one request. Equal fingerprints are enough for that.
+    /// So are equal commands, unless the fingerprints differ and a part of a command was left out.
+    static bool match(std::uint64_t a, std::uint64_t b) {
+        if (a == unknown || b == unknown) return true;
+        if (a & b & has_fingerprint) {
+            if ((a & fingerprint_bits) == (b & fingerprint_bits)) return true;
+            if ((a | b) & is_partial) return false;
+        }
+        return (a & command_bits) == (b & command_bits);
+    }
+
+ private:
+    static constexpr std::uint64_t command_bits = 0xffff'ffff'0000'0000,
+                                   fingerprint_bits = 0xffff'fff8;
+    static constexpr std::uint64_t is_partial = 4, has_fingerprint = 2, is_known = 1;
+
+    /// Digests a value that the codec reads into a blank T.
+    template <class T>
+    std::uint64_t of_item(const T& value, int depth) {
+        if constexpr (MemberDefaults::is_read_in_place<T>())
+            return of_value(value, *detail::default_of<T>(), depth);
+        else
+            return of_value(value, value, depth);
+    }
+
+    /// `initial` is the value into which the codec reads, so it has the defaults of the fields.
+    template <class T>
+    std::uint64_t of_value(const T& value, [[maybe_unused]] const T& initial,
+                           [[maybe_unused]] int depth) {
+        Digest digest;
+        if constexpr (WrittenAsIs<T> || codec::EncodesItself<T> || codec::Scalar<T> ||
+                      codec::is_a<T, std::chrono::duration> ||
+                      codec::is_a<T, std::chrono::time_point>) {
+            is_partial_ |= digest.add(value).is_partial;
+        } else if constexpr (codec::is_a<T, std::optional>) {
+            if (value) digest.add_number(of_item(*value, depth));
+        } else if constexpr (codec::is_a<T, std::variant>) {
+            digest.add_number(value.index());
+            std::visit([&](const auto& held) { digest.add_number(of_item(held, depth)); }, value);
+        } else if constexpr (codec::Container<T>) {
+            add_items(digest, value, depth);
+        } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
+            auto next_initial = std::begin(initial);
+            for (const auto& item : value)
+                digest.add_number(of_value(item, *next_initial++, depth));
+        } else if constexpr (codec::Tuple<T>) {
+            add_elements(digest, value, initial, depth);
+        } else if (std::addressof(value) != std::addressof(initial) && depth < codec::depth_max) {
+            add_fields(digest, value, initial, depth + 1);
+        }
+        return digest.value();
+    }
+
+    /// The digests of a set's or map's items are summed, so that their order does not matter.
+    template <class T>
+    void add_items(Digest& digest, const T& all, int depth) {
+        std::uint64_t sum = 0;
+        for (const typename T::value_type& item : all) {
+            if constexpr (requires { typename T::key_type; })
+                sum += of_item(item, depth);
+            else
+                digest.add_number(of_item(item, depth));
+        }
+        digest.add_number(sum);
+    }
+
+    template <class T>
+    void add_elements(Digest& digest, const T& value, const T& initial, int depth) {
+        const auto add_all = [&](const auto&... elements) {
+            std::apply(
+                [&](const auto&... initials) {
+                    (digest.add_number(of_value(elements, initials, depth)), ...);
+                },
+                initial);
+        };
+        std::apply(add_all, value);
+    }
+
+    /// Adds the fields up to the last one that differs from its default.
+    template <class T>
+    void add_fields(Digest& digest, const T& value, const T& initial, int depth) {
+        Digest so_far;
+        [[maybe_unused]] const auto add = [&](const auto& field, const auto& its_default) {
+            const std::uint64_t of_field = of_value(field, its_default, depth);
+            so_far.add_number(of_field);
+            if (of_field != CommandDigest().of_value(its_default, its_default, depth))
+                digest = so_far;
+        };
+        detail::with_fields(value, [&](const auto&... fields) {
+            detail::with_fields(initial,
+                                [&](const auto&... defaults) { (add(fields, defaults), ...); });
+        });
+    }
+
+    bool is_partial_ = false;  // The command has a value with a custom encoding.
+};
+
+}  // namespace little_raft::node::detail
+
+#endif  // LITTLE_RAFT_NODE_COMMAND_DIGEST_HPP

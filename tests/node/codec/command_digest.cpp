@@ -1,0 +1,130 @@
+// Which commands count as attempts of one request.
+#include "little_raft/node/codec/command_digest.hpp"
+
+#include <doctest/doctest.h>
+
+#include <set>
+#include <unordered_set>
+
+namespace command_digest_tests {
+
+using little_raft::node::detail::CommandDigest;
+
+bool match(const auto& a, const auto& b) {
+    return CommandDigest::match(CommandDigest::of(a), CommandDigest::of(b));
+}
+
+struct Custom {
+    std::string encode() const { return bytes; }
+    static std::optional<Custom> decode(std::string_view from) { return Custom{std::string(from)}; }
+    std::string bytes;
+};
+
+struct Line {
+    std::string item = {};
+    std::int32_t count = 1;
+};
+struct Order {
+    Line first = {"gift"};
+    std::vector<Line> lines = {};
+    std::map<int, std::optional<Line>> by_day = {};
+    std::array<Line, 1> last = {};
+};
+struct Ping {};
+using Command = std::variant<Order, Ping>;
+
+// The same types after all the changes that an upgrade may make.
+struct LongerLine {
+    std::string name = {};
+    std::int64_t count = 1;
+    int discount = 5;
+};
+struct LongerOrder {
+    LongerLine first = {"gift", 1, 100};
+    std::vector<LongerLine> lines = {};
+    std::map<int, std::optional<LongerLine>> by_day = {};
+    std::array<LongerLine, 1> last = {};
+    std::vector<Line> extras = {{"wrapping"}};
+    std::optional<Custom> card = {};
+};
+struct LongerPing {
+    bool is_urgent = false;
+};
+using LongerCommand = std::variant<LongerOrder, LongerPing, int>;
+
+const Order order{
+    {"pen", 2}, {{"ink", 1}, {"", 3}}, {{7, Line{"pad"}}, {8, std::nullopt}}, {{{"box"}}}};
+
+LongerCommand upgraded(const Command& command) {
+    using namespace little_raft::node;
+    return from_bytes<LongerCommand>(to_bytes(command)).value();
+}
+
+TEST_CASE("command_digest_tells_commands_apart") {
+    const std::vector<Command> all{Ping{},
+                                   Order{},
+                                   order,
+                                   Order{.first = {}},
+                                   Order{.first = {"gift", 0}},
+                                   Order{.lines = {{}}},
+                                   Order{.lines = {{}, {}}},
+                                   Order{.lines = {{"a"}, {"b"}}},
+                                   Order{.lines = {{"b"}, {"a"}}},
+                                   Order{.by_day = {{1, std::nullopt}}},
+                                   Order{.by_day = {{2, std::nullopt}}},
+                                   Order{.by_day = {{1, Line{}}}},
+                                   Order{.last = {{{"a"}}}}};
+    for (const Command& a : all)
+        for (const Command& b : all) CHECK(match(a, b) == (&a == &b));
+    CHECK(!match(std::pair(1, 2), std::pair(2, 1)));
+    CHECK(!match(std::vector{true, false}, std::vector{false, true}));
+    CHECK(!match(std::chrono::seconds(1), std::chrono::seconds(2)));
+    CHECK(!match(1e15, 1e15 + 1));
+}
+
+TEST_CASE("command_digest_survives_an_upgrade_of_the_types") {
+    for (const Command& command : {Command(Ping{}), Command(Order{}), Command(order)})
+        CHECK(match(command, upgraded(command)));
+    CHECK(!match(Ping{}, LongerPing{true}));
+    LongerCommand changed = upgraded(order);
+    SUBCASE("in an item") { std::get<0>(changed).lines[0].discount = 0; }
+    SUBCASE("where the outer struct sets the default") { std::get<0>(changed).first.discount = 5; }
+    SUBCASE("at the end") { std::get<0>(changed).extras.clear(); }
+    CHECK(!match(Command(order), changed));
+}
+
+TEST_CASE("command_digest_ignores_what_may_differ_between_equal_commands") {
+    std::unordered_set<int> rising, falling(1000);
+    for (int i = 0; i < 50; ++i) {
+        rising.insert(i);
+        falling.insert(49 - i);
+    }
+    REQUIRE(!std::equal(rising.begin(), rising.end(), falling.begin()));
+    CHECK(match(rising, falling));
+    CHECK(match(rising, std::set(rising.begin(), rising.end())));
+    CHECK(match(std::nan("1"), -std::nan("2")));
+    CHECK(match(std::pair(1, Custom{"a=1 b=2"}), std::pair(1, Custom{"b=2 a=1"})));
+    CHECK(!match(std::pair(1, Custom{}), std::pair(2, Custom{})));
+}
+
+TEST_CASE("command_digest_compares_fingerprints") {
+    const auto of = [](const auto& command, const char* fingerprint) {
+        return CommandDigest::of(command, std::string(fingerprint));
+    };
+    CHECK(CommandDigest::match(of(1, ""), of(2, "")));
+    CHECK(CommandDigest::match(of(1, "a"), of(1, "b")));
+    CHECK(!CommandDigest::match(of(1, "a"), of(2, "b")));
+    CHECK(!CommandDigest::match(of(1, "a"), CommandDigest::of(2)));
+    CHECK(CommandDigest::match(of(Custom{"1"}, "a"), of(Custom{"2"}, "a")));
+    CHECK(!CommandDigest::match(of(Custom{"1"}, "a"), of(Custom{"2"}, "b")));
+    // An upgrade may be the first to supply fingerprints.
+    CHECK(CommandDigest::match(CommandDigest::of(1), of(1, "a")));
+    CHECK(CommandDigest::match(CommandDigest::of(Custom{}), of(Custom{}, "a")));
+}
+
+TEST_CASE("command_digest_never_changes") {
+    CHECK(CommandDigest::of(Command(order)) == 1111u);
+    CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 2222u);
+}
+
+}  // namespace command_digest_tests
