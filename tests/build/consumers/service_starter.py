@@ -3,6 +3,7 @@
 
 Usage: service_starter.py BUILD, which is a CMake build with the node's libraries. See tests/build/prebuilt.
 """
+import concurrent.futures
 import http.client
 import http.server
 import importlib
@@ -195,8 +196,11 @@ def answers_a_retry_as_the_first_time(_):
     answers = [request("/add", '{"task": "once"}', {"Client-Id": "b", "Sequence-Number": number}) for number in "1121"]
     assert answers[0] == answers[1] != answers[2]
     assert answers[3][0] == 409 and answers[3][1]["reason"] == "old_sequence"
+    status, failure = request("/add", '{"task": "another"}', {"Client-Id": "b", "Sequence-Number": "2"})
+    assert (status, failure["kind"], failure["reason"]) == (422, "refused", "key_reused")
     client = new_client([f"http://{NETWORK}.2:8000"])
-    client._sequence = 7  # As if the cluster had forgotten this client.
+    client.read("/counts")
+    client._idle[0]._sequence = 7  # As if the cluster had forgotten this client.
     assert client.command("/add", {"task": "anew"})["id"] == answers[2][1]["id"] + 1
 
 
@@ -207,6 +211,14 @@ def forked_clients_get_their_own_answers(_):
         os._exit(client.command("/add", {"task": "child"})["task"] != "child")
     assert os.waitpid(child, 0)[1] == 0
     assert client.command("/add", {"task": "parent"})["task"] == "parent"
+
+
+def threads_of_one_client_get_their_own_answers(_):
+    client, tasks = new_client([f"http://{NETWORK}.2:8000"]), [f"task {number}" for number in range(200)]
+    with concurrent.futures.ThreadPoolExecutor(8) as threads:
+        jobs = list(threads.map(lambda task: client.command("/add", {"task": task}), tasks))
+        assert [job["task"] for job in jobs] == tasks
+        assert list(threads.map(lambda job: client.read(f"/jobs/{job['id']}"), jobs)) == jobs
 
 
 def runs_as_a_pod_with_tls():
@@ -243,7 +255,7 @@ def main():
         checks = [builds_and_passes_its_tests, its_test_notices_a_new_required_field, one_command_starts_three_replicas,
                   runs_as_a_pod_with_tls, the_client_works_behind_a_proxy]
         on_hosts = [serves_through_kills_and_a_replacement, an_unfinished_job_returns, answers_a_retry_as_the_first_time,
-                    forked_clients_get_their_own_answers]
+                    forked_clients_get_their_own_answers, threads_of_one_client_get_their_own_answers]
         for check in checks:
             print(check.__name__, flush=True)
             check()
