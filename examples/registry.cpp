@@ -13,7 +13,12 @@ std::string field(const Request& request, const std::string& name, const char* p
 
 void write(Node<Registry>& node, Registry::Command command, const Request& in, Response& out) {
     command.ttl = std::chrono::seconds(std::stoi(field(in, "ttl", "\\d{1,5}")));
-    const auto lease = node.submit(command, {.key = in.get_header_value("Idempotency-Key")}).get();
+    // A retry may reach a replica with another --grace, so the fingerprint leaves that out.
+    const little_raft::NodeSubmitOptions how{
+        .key = in.get_header_value("Idempotency-Key"),
+        .fingerprint =
+            in.path + ' ' + in.get_param_value("address") + ' ' + in.get_param_value("ttl")};
+    const auto lease = node.submit(command, how).get();
     out.status = lease != 0 ? 200 : 404;
     out.body = lease != 0 ? "lease " + std::to_string(lease) + "\n" : "no such lease\n";
 }
@@ -52,6 +57,7 @@ int main(int argc, char** argv) {
             std::rethrow_exception(thrown);
         } catch (const NodeError& error) {
             out.status = error.kind == NodeError::refused ? 400 : 503;
+            if (error.reason() == NodeError::Reason::key_reused) out.status = 422;
             out.body = error.what() + std::string("\n");
         }
     });

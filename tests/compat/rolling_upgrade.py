@@ -25,6 +25,21 @@ def mixed_cluster(cluster):
     cluster.await_version(OLD_VERSION)
 
 
+def retries_across_releases(cluster):
+    """Only the new program stores a digest of the command with a key, and the old one drops it from its snapshots."""
+    if SUBJECT == "kv":
+        return
+    of_new, of_old = cluster.write_both_ways(1), cluster.write_both_ways(2)
+    cluster.expect_retries(of_new + of_old, 1)
+    cluster.expect_refused_reuse(of_new, 1)
+    for program in (OLD, NEW):
+        for replica in (2, 1):
+            cluster.running[replica].administer("snapshot")
+        cluster.replace(1, program, "stop")
+        for replica in (1, 2):
+            cluster.expect_retries(of_new + of_old, replica)
+
+
 def held_upgrade_and_rollback(cluster):
     for replica, end in zip(REPLICAS, ("kill", "kill", "stop")):
         cluster.replace(replica, NEW, end, "--cluster-version-max", OLD_VERSION)
@@ -40,6 +55,11 @@ def final_upgrade(cluster):
     for replica in REPLICAS:
         cluster.replace(replica, NEW, "stop")
     cluster.await_version(NEW_VERSION)
+    if SUBJECT != "kv":
+        writes = cluster.write_both_ways(1)
+        cluster.replace(2, NEW, "kill")
+        cluster.expect_refused_reuse(writes, 2)
+        cluster.expect_retries(writes, 2)
     if NEW_VERSION > OLD_VERSION:
         cluster.take_down(3, "kill")
         said = cluster.expect_refusal(OLD, 3)
@@ -64,6 +84,6 @@ with scratch_directory():
     cluster = start_cluster(SUBJECT, OLD)
     cluster.await_version(OLD_VERSION)
     cluster.begin_load()
-    for step in (mixed_cluster, held_upgrade_and_rollback, final_upgrade):
+    for step in (mixed_cluster, retries_across_releases, held_upgrade_and_rollback, final_upgrade):
         step(cluster)
     rollback_by_restore(cluster, cluster.check_writes())

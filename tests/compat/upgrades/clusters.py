@@ -138,6 +138,24 @@ class NodeCluster(Cluster):
         expect(f"a retry with a key on replica {replica}", node.ask("put 1 key1"), self.answers[1])
         self.running[replica] = node
 
+    def expect_retries(self, writes, replica):
+        """`writes` are results of write_both_ways()."""
+        for n, key in writes:
+            expect(f"a retry with {key} on replica {replica}", self.ask(replica, f"put {n} {key}"), self.answers[n])
+
+    def expect_refused_reuse(self, writes, replica):
+        for n, key in writes:
+            answer = self.ask(replica, f"put {-n} {key}")
+            expect(f"another command with {key} on replica {replica}", answer.split()[:3], ["error", "refused", "key_reused"])
+
+    def write_both_ways(self, replica):
+        """Writes with a new idempotency key, and as a new client."""
+        first, second = next(self.numbers), next(self.numbers)
+        writes = [(first, f"key{first}"), (second, f"single{second} 1")]
+        for n, key in writes:
+            self.answers[n] = self.ask(replica, f"put {n} {key}")
+        return writes
+
     def lead(self, leader, follower, newcomer):
         """The leader also fences a command, fires a follower's timer, and lets a replica join."""
         super().lead(leader, follower, newcomer)

@@ -123,8 +123,8 @@ TEST_CASE("command_digest_compares_fingerprints") {
 }
 
 TEST_CASE("command_digest_never_changes") {
-    CHECK(CommandDigest::of(Command(order)) == 1111u);
-    CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 2222u);
+    CHECK(CommandDigest::of(Command(order)) == 2434221892383539201u);
+    CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 3638794094291342055u);
 }
 
 }  // namespace command_digest_tests

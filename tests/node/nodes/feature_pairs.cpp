@@ -85,7 +85,7 @@ struct Clients {
     /// Each feature works, and agrees with what the earlier calls have seen.
     void use(Node<M>& node) {
         for (const auto& [key, answer] : answers)
-            CHECK(node.submit(1, {.key = key}).get() == answer);
+            CHECK(node.submit(2, {.key = key}).get() == answer);
         const std::string key = "key " + std::to_string(last_number);
         const std::uint64_t number = answers[key] = node.submit(2, {.key = key}).get();
         CHECK(std::exchange(last_number, number) < number);

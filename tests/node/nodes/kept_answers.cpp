@@ -10,9 +10,9 @@ using namespace node_tests;
 using node::detail::AnswerExchange;
 using node::detail::AnswerRequest;
 
-std::string retry(Node<Journal>& node, const std::string& key) {
+std::string retry(Node<Journal>& node, const std::string& command, const std::string& key) {
     try {
-        return node.submit("again", {.key = key}).get();
+        return node.submit(command, {.key = key}).get();
     } catch (const NodeError& error) {
         return error.is_answer_gone() && error.kind == NodeError::unknown ? "gone" : error.what();
     }
@@ -75,9 +75,10 @@ TEST_CASE("kept_answers_survive_restarts_of_a_database") {
     }
     CHECK(Node<Journal>(alone).submit("c", {.key = "third"}).get() == "abc");
     Node<Journal> node(alone);
-    CHECK(retry(node, "first") == "a");
-    CHECK(retry(node, "second") == second);
-    CHECK(retry(node, "third") == "abc");
+    CHECK(retry(node, "a", "first") == "a");
+    CHECK(retry(node, "b", "second") == second);
+    CHECK(reason_of(node.submit("other", {.key = "second"})) == NodeError::Reason::key_reused);
+    CHECK(retry(node, "c", "third") == "abc");
     CHECK(node.read(&Journal::words).get() == "abc");
 }
 
@@ -93,8 +94,7 @@ TEST_CASE("kept_answers_come_from_peers") {
     nodes.stop(learner);
     fs::remove(nodes.options(learner).directory + "/answers");
     nodes.restart(learner);
-    auto asked = nodes[learner].submit("again", {.key = "asked"}),
-         later = nodes[learner].submit("c");
+    auto asked = nodes[learner].submit("a", {.key = "asked"}), later = nodes[learner].submit("c");
     CHECK(later.get() == "abc");
     CHECK(asked.wait_for(0s) == std::future_status::ready);
     CHECK(asked.get() == "a");
@@ -110,7 +110,7 @@ TEST_CASE("kept_answers_come_from_peers") {
     fs::remove(nodes.options(leader).directory + "/answers");
     nodes.restart(leader);
     nodes.restart(learner);
-    CHECK(retry(nodes[learner], "unasked") == "ab");
+    CHECK(retry(nodes[learner], "b", "unasked") == "ab");
 }
 
 TEST_CASE("kept_answers_outlast_a_snapshot_without_them") {

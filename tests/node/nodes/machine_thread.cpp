@@ -126,6 +126,7 @@ TEST_CASE("machine_thread_runs_all_functions_of_the_machine") {
         nodes[1].read_when([](const Blocking& machine) { return machine.has_fired; }, count_of);
     for (int i = 1; i <= 30; ++i) CHECK(nodes[0].submit(0, {.key = std::to_string(i)}).get() == i);
     CHECK(nodes[2].submit(0, {.key = "7"}).get() == 7);
+    CHECK(reason_of(nodes[1].submit(1, {.key = "7"})) == NodeError::Reason::key_reused);
     CHECK(watch.get() >= 3);
     const std::size_t added = nodes.add();
     CHECK(nodes[added].read(count_of).get() == 30);

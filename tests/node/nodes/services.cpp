@@ -25,16 +25,6 @@ struct Alarm {
 
 bool has_rung(const Alarm& alarm) { return !alarm.rang.empty(); }
 
-template <class T>
-std::optional<NodeError::Reason> reason_of(std::future<T> call) {
-    try {
-        call.get();
-    } catch (const NodeError& error) {
-        return error.reason();
-    }
-    return std::nullopt;
-}
-
 }  // namespace
 
 TEST_CASE("services_timer_fires_once_at_one_command") {
@@ -114,10 +104,32 @@ TEST_CASE("services_key_gets_the_first_answer") {
     nodes.add_learner();
     for (Node<Length>* node : {&nodes[0], &nodes[1]}) {
         CHECK(node->submit("ab", {.key = "first"}).get() == 2);
-        CHECK(node->submit("x", {.key = "large"}).get() == 5002);
-        CHECK(error_of(node->submit("x", {.key = "empty"})) == NodeError::threw);
+        CHECK(node->submit(std::string(5000, 'x'), {.key = "large"}).get() == 5002);
+        CHECK(error_of(node->submit("", {.key = "empty"})) == NodeError::threw);
+        for (const char* key : {"first", "large", "empty"})
+            CHECK(reason_of(node->submit("other", {.key = key})) == NodeError::Reason::key_reused);
         CHECK(sum_of(*node) == 5002);
     }
+}
+
+TEST_CASE("services_refuse_a_reused_key_while_its_command_is_in_flight") {
+    Scratch scratch;
+    Node<Length> node(sole_voter(scratch));
+    auto first = node.submit("ab", {.key = "key"}), other = node.submit("abc", {.key = "key"}),
+         retry = node.submit("ab", {.key = "key"});
+    CHECK(first.get() == 2);
+    CHECK(error_of(std::move(other)) == NodeError::refused);
+    CHECK(retry.get() == 2);
+    CHECK(sum_of(node) == 2);
+}
+
+TEST_CASE("services_recognize_a_retry_by_its_fingerprint") {
+    Scratch scratch;
+    Node<Length> node(sole_voter(scratch));
+    CHECK(node.submit("at 9:59", {.key = "key", .fingerprint = "pay"}).get() == 7);
+    CHECK(node.submit("at 10:00", {.key = "key", .fingerprint = "pay"}).get() == 7);
+    CHECK(reason_of(node.submit("at 10:00", {.key = "key", .fingerprint = "refund"})) ==
+          NodeError::Reason::key_reused);
 }
 
 TEST_CASE("services_number_the_commands_of_a_client") {
@@ -134,6 +146,7 @@ TEST_CASE("services_number_the_commands_of_a_client") {
         if (takes_snapshot) node->snapshot().get();
         node.emplace(sole_voter(scratch));
         CHECK(submit("ann", 3).get() == 2);
+        CHECK(reason_of(node->submit("y", {.key = "ann", .sequence = 3})) == Reason::key_reused);
         CHECK(error_of(submit("ann", 2)) == NodeError::unknown);
         CHECK(reason_of(submit("ann", 1)) == Reason::old_sequence);
         CHECK(reason_of(submit("bob", 2)) == Reason::forgotten_client);

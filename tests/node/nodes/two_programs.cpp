@@ -382,7 +382,8 @@ TEST_CASE("programs_new_command_waits_for_all_members") {
         if (is_down) break;
         fill_snapshot(*leader, ScaledAdd{1});
         CHECK(old->read(&Old::sum).get() == leader->read(&New::sum).get());
-        CHECK(leader->submit(Ban{1}, {.key = "up"}).get() == 3);
+        CHECK(leader->submit(ScaledAdd{1}, {.key = "up"}).get() == 3);
+        CHECK(reason_of(leader->submit(Ban{1}, {.key = "up"})) == NodeError::Reason::key_reused);
         old.reset();
         leader.emplace(first);
     }

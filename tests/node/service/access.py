@@ -72,15 +72,14 @@ def test_caller_function_chooses_the_status():
 
 def test_retries_count_for_each_caller():
     os.environ["LEDGER_CALLERS"] = "1"
-    text = "first"
     for _ in range(2):
         start_three("--signs")
         for at in REPLICAS:
             for user, key in [("ann", "k"), ("bob", "k"), ("an", "nk")]:
                 for fields in ([f"Idempotency-Key: {key}"], [f"Client-Id: {key}", "Sequence-Number: 1"]):
-                    response = ask("POST /sign", {"text": text}, bearer(user), *fields, at=at)
+                    response = ask("POST /sign", {"text": "first"}, bearer(user), *fields, at=at)
                     assert response == (200, {"user": user, "text": "first"})
-            text = "again"
+                    assert ask("POST /sign", {"text": "other"}, bearer(user), *fields, at=at)[0] == 422
         stop_all()
 
 

@@ -174,3 +174,32 @@ TEST_CASE("the_stored_keys_never_change") {
     CHECK(key_of("ann", false) ==
           "004f71f46e074f2c40a941d0dfc0513fe4b03c46065d66a37e0bfaff0c6d1e0194");
 }
+
+TEST_CASE("the_fingerprint_of_a_request_depends_only_on_its_meaning") {
+    const auto of = [](const char* body, const char* path = "/a", const char* method = "POST") {
+        return web::fingerprint_of(method, web::Target(path), web::JsonParser::parse(body));
+    };
+    CHECK(of(R"({"a":1,"b":"x"})") == of(R"({ "b": "\u0078", "a": 1 })", "/%61"));
+    const std::vector all{of("1"),          of("1", "/b"),   of("1", "/a", "PUT"),
+                          of("2"),          of("-1"),        of("18446744073709551615"),
+                          of("1.5"),        of(R"("1")"),    of("true"),
+                          of("false"),      of("null"),      of("[]"),
+                          of("{}"),         of("[1,2]"),     of("[2,1]"),
+                          of("[[1],2]"),    of("[[1,2]]"),   of(R"({"a":1})"),
+                          of(R"({"b":1})"), of(R"({"a":2})")};
+    CHECK(std::set(all.begin(), all.end()).size() == all.size());
+}
+
+TEST_CASE("the_stored_fingerprints_never_change") {
+    std::optional<std::string> fingerprint;
+    Bench bench({"/a/{id}", std::vector<std::string>{"id"},
+                 [&](const auto&, auto, const auto& how, auto) { fingerprint = how.fingerprint; }});
+    const auto exchange = std::make_shared<web::Exchange>(bench.memory, nullptr);
+    exchange->request.method = "POST";
+    exchange->request.target = "/a/7";
+    exchange->request.body = R"({"all": [1, -1, 0.5, "x", true, null]})";
+    exchange->request.idempotency_key = "k";
+    bench.dispatcher.find_endpoint(*exchange);
+    bench.dispatcher.handle(exchange);
+    CHECK(little_raft::node::from_bytes<std::uint64_t>(fingerprint.value()).value() == 1234u);
+}

@@ -165,7 +165,7 @@ TEST_CASE("json_knows_the_defaults_within_containers") {
          {NestedRanks{.maybe = Rank{0}}, NestedRanks{.either = Rank{0}},
           NestedRanks{.list = {Rank::first, Rank{0}}}, NestedRanks{.pair = {1, Rank{0}}}})
         CHECK_THROWS_WITH(web::require_enumerators(wrong), "0 is not an enumerator of Rank");
-    CHECK(web::default_of<std::reference_wrapper<int>>() == nullptr);
+    CHECK(little_raft::node::detail::default_of<std::reference_wrapper<int>>() == nullptr);
 }
 
 TEST_CASE("json_conversions_drop_no_items_and_no_digits") {

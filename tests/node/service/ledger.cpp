@@ -81,7 +81,7 @@ struct Ledger {
     }
     Answer run(const Open& open) {
         balances[open.account];
-        return Opened{note = open.note.value_or("")};
+        return Opened{note = open.note.value_or(note)};
     }
     Answer run(const Pay& pay) {
         long& balance = balances.at(pay.account);

@@ -91,7 +91,7 @@ def test_half_arrived_bodies_do_not_block_each_other():
 def test_sum_of_responses():
     start("--body-bytes-max", "16000000")
     note, opening = "x" * 12_000_000, message("PUT /accounts/bob", "", "Idempotency-Key: k")
-    assert ask("PUT /accounts/bob", {"note": note}, "Idempotency-Key: k")[0] == 201
+    assert ask("PUT /accounts/bob", {"note": note})[0] == 201
     stalled = [Link(message("GET /note")) for _ in range(5)]
     assert {link.response(has_body=False)[0] for link in stalled} == {200}
     patient = Link(message("GET /note"))

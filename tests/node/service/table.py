@@ -88,12 +88,18 @@ def test_table_of_commands():
     def is_applied(method, option, retry):
         client, (_, leader, follower) = Client(method, option, retry), find_roles()
         assert client.pay(follower, 1) == (200, 1)
-        # A retry gets the first answer at each replica, even with other arguments.
-        balances = [11, 21] if retry == "none" else [1, 1]
-        assert [client.pay(at, 10) for at in (follower, leader)] == [(200, balance) for balance in balances]
+        if retry == "none":
+            balances = [11, 21]
+            assert [client.pay(at, 10) for at in (follower, leader)] == [(200, balance) for balance in balances]
+        else:  # At each replica, a retry gets the first answer, and other arguments are refused.
+            balances = [1, 1]
+            for at in (follower, leader):
+                status, body = client.pay(at, 10)
+                assert (status, body["kind"], body["reason"]) == (422, "refused", "key_reused")
+                assert client.pay(at, 1) == (200, 1)
         status, body = client.pay(follower, -100, number=2)
         assert (status, body["kind"], body["answer"]) == (409, "rejected", {"balance": balances[1]})
-        assert client.pay(follower, 0, number=2) == ((200, 21) if retry == "none" else (status, body))
+        assert client.pay(follower, -100, number=2) == (status, body)
         if retry == "number":
             status, body = client.pay(follower, 1)
             assert (status, body["reason"]) == (409, "old_sequence")
@@ -124,7 +130,7 @@ def test_table_of_commands():
     start_three()
     for client, balance in kept:
         client.name = f"%{ord(client.name[0]):x}{client.name[1:]}" if client.retry == "key" else client.name  # The same path.
-        assert ask(*client.payment(5, number=3)) == (200, balance) and client.balance() == balance
+        assert ask(*client.payment(100, number=3)) == (200, balance) and client.balance() == balance
 
 
 def test_table_of_reads():

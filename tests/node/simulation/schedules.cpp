@@ -17,8 +17,8 @@ void run_usual_share(std::uint64_t number) {
                   {"a database ahead of its log", "a divergence", "a load in a job", "a timer",
                    "a refusal for a term", "a refusal for too many keys",
                    "an answered retry whose term is over", "an answer to a client's later number",
-                   "an old sequence number", "a forgotten client", "a read by lease",
-                   "a read at a deposed leader", "a process that leads again"});
+                   "an old sequence number", "a forgotten client", "a reused key",
+                   "a read by lease", "a read at a deposed leader", "a process that leads again"});
 }
 
 void run_share_with_options(std::uint64_t number) {

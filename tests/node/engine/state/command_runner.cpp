@@ -92,6 +92,36 @@ TEST_CASE("runner_answers_a_retry_as_the_first_time_whatever_its_conditions") {
     }
 }
 
+TEST_CASE("runner_refuses_another_command_with_a_used_key") {
+    for (const std::uint64_t sequence : {0u, 1u}) {
+        const auto keyed = [&](const std::string& command) {
+            return ScriptedCommand{command,
+                                   Conditions{"key", {}, 0, sequence, CommandDigest::of(command)}};
+        };
+        Running replica, restored;
+        CHECK(replica.submit({keyed("ann"), keyed("bob"), keyed("ann")}) == "ann@4000001 ");
+        CHECK(replica.answers.at(1).refusal == Answer::key_reused);
+        CHECK(replica.answers.at(2).bytes == "ann");
+
+        restored.state.load_own(replica.state.begin_save()());
+        restored.sequence = replica.sequence;
+        CHECK(restored.submit({keyed("bob"), keyed("ann")}) == "");
+        CHECK(restored.answers.at(0).refusal == Answer::key_reused);
+        CHECK(restored.answers.at(1).bytes == "ann");
+    }
+}
+
+TEST_CASE("runner_takes_a_command_without_a_digest_for_any_command") {
+    Running replica;
+    const auto keyed = [](const std::string& command, const std::string& key) {
+        return ScriptedCommand{command, Conditions{key, {}, 0, 0, CommandDigest::of(command)}};
+    };
+    replica.submit({with_key("a", "old"), keyed("b", "new")});
+    CHECK(replica.submit({keyed("c", "old"), with_key("d", "new")}) == "");
+    CHECK(replica.answers.at(0).bytes == "a");
+    CHECK(replica.answers.at(1).bytes == "b");
+}
+
 TEST_CASE("runner_leaves_the_key_of_a_refused_command_unused") {
     Running replica;
     CHECK(replica.submit({{"a", Conditions{"key", NodeLeadership{{9}, replica.cluster}}},
@@ -262,7 +292,8 @@ TEST_CASE("runner_cannot_skip_what_the_database_has") {
             replica.skip(id);
             const std::string failure = exception_text([&] {
                 if (id.is_timer()) return replica.tick(1s);
-                return id.is_upgrade() ? replica.upgrade(2) : replica.submit({{"a"}});
+                if (id.is_upgrade()) return replica.upgrade(2);
+                return replica.submit({{"a"}});
             });
             CHECK(replica.context.number == 0);
             CHECK((has_it ? contains(failure, id.text() + " cannot be skipped") : failure.empty()));

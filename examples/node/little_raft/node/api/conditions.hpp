@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_CONDITIONS_HPP
 #define LITTLE_RAFT_NODE_CONDITIONS_HPP
 
-#include "../codec/codec.hpp"
+#include "../codec/command_digest.hpp"
 #include "service_types.hpp"
 
 namespace little_raft::node::detail {
@@ -14,17 +14,23 @@ struct Conditions {
     std::optional<NodeLeadership> in_term = {};
     std::uint64_t needs_version = 0;
     std::uint64_t sequence = 0;  ///< It is 0 except in a SequencedBatch.
+    /// It never decides whether a command is applied, so version 0.7.0 may skip it.
+    std::uint64_t command_digest = CommandDigest::unknown;
 };
 
 /// Writes the Conditions of these options, without a copy of the key.
-inline void append_conditions(std::string& bytes, const NodeSubmitOptions& how) {
+template <class Command>
+void append_conditions(std::string& bytes, const NodeSubmitOptions& how, const Command& command) {
+    const std::uint64_t command_digest =
+        how.key.empty() ? CommandDigest::unknown : CommandDigest::of(command, how.fingerprint);
     Writer out(bytes);
     const std::size_t size = size_of_bytes(how.key.size()) + least_size(how.in_term) +
-                             size_of_number(how.needs_version) + size_of_number(how.sequence);
+                             size_of_number(how.needs_version) + size_of_number(how.sequence) +
+                             size_of_number(command_digest);
     out.nested(size, [&] {
         out.bytes(how.key);
         codec::put(out, how.in_term, 1);
-        out.number(how.needs_version).number(how.sequence);
+        out.number(how.needs_version).number(how.sequence).number(command_digest);
     });
 }
 
@@ -32,7 +38,7 @@ inline void append_conditions(std::string& bytes, const NodeSubmitOptions& how) 
 struct ReadConditions {
     std::string_view key = {};
     std::optional<NodeLeadership> in_term = {};
-    std::uint64_t needs_version = 0, sequence = 0;
+    std::uint64_t needs_version = 0, sequence = 0, command_digest = CommandDigest::unknown;
 
     static std::string_view key_in(std::string_view bytes) {
         return Reader(Reader(bytes).bytes()).bytes();
@@ -46,6 +52,7 @@ struct ReadConditions {
             if (fields.has_more()) codec::take(fields, in_term, 1);
             if (fields.has_more()) needs_version = fields.number();
             if (fields.has_more()) sequence = fields.number();
+            if (fields.has_more()) command_digest = fields.number();
         });
         bytes.remove_prefix(bytes.size() - in.remaining());
         return !in.failed();

@@ -35,6 +35,7 @@ struct NodeError : std::runtime_error {
         answer_is_gone,    ///< The command was certainly applied.
         old_sequence,      ///< The client has sent a higher number since.
         forgotten_client,  ///< The client must begin again, with a new key and the number 1.
+        key_reused,        ///< The key or the sequence number belongs to a different command.
     };
 
     /// Makes an error whose what() is `why`.
@@ -61,9 +62,9 @@ struct NodeError : std::runtime_error {
     /// Returns the name of the reason, for logs and for clients.
     const char* reason_name() const {
         constexpr const char* names[] = {
-            "other",         "timeout",        "no_leader",     "overloaded",      "stopping",
-            "no_room",       "needs_version",  "takes_no_part", "invalid",         "term_is_over",
-            "too_many_keys", "answer_is_gone", "old_sequence",  "forgotten_client"};
+            "other",         "timeout",        "no_leader",     "overloaded",       "stopping",
+            "no_room",       "needs_version",  "takes_no_part", "invalid",          "term_is_over",
+            "too_many_keys", "answer_is_gone", "old_sequence",  "forgotten_client", "key_reused"};
         return names[static_cast<int>(reason_)];
     }
 

@@ -27,7 +27,8 @@ struct Answer {
         too_many_keys,
         version_is_too_low,
         old_sequence,
-        forgotten_client
+        forgotten_client,
+        key_reused
     } refusal = none;
     std::uint32_t digest = 0;  ///< Replicas compare it.
     /// Set if another program may come to read the answer; see AnswerSignature. It is 0 in

@@ -24,7 +24,8 @@ struct NodeLeadership {
 /// The conditions and the timeout of one command.
 struct NodeSubmitOptions {
     /// An idempotency key of at most 255 bytes, or empty for no key. A later command with the same
-    /// key, on any replica, is not applied and gets the first command's answer.
+    /// key, on any replica, is not applied. It gets the first command's answer if it is the same
+    /// command, and is otherwise refused with the reason key_reused.
     std::string key = {};
     /// The command is refused unless that leader puts it into the log. An empty value means no
     /// condition, so use only_while_leading instead of an unchecked Node::leadership().
@@ -41,6 +42,10 @@ struct NodeSubmitOptions {
     /// the same term. The reason of that refusal is term_is_over. With a key, the refusal needs a
     /// majority, because a retry gets its first answer instead.
     bool only_while_leading = false;
+    /// Identifies the client's request, for example by its body. A command with a used key also
+    /// counts as a retry if it has the same fingerprint. Set it if you add a time or a random value
+    /// to each attempt, or if the command has parts with a custom encoding, which are not compared.
+    std::optional<std::string> fingerprint = {};
 };
 
 /// This replica and another replica have applied the same commands with different results.

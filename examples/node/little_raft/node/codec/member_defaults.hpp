@@ -15,6 +15,18 @@ namespace little_raft::node::detail {
 template <class T>
 inline char type_tag = 0;
 
+/// Returns null if T has no default. The value is never destroyed, because another thread may read
+/// it while the process exits.
+template <class T>
+const T* default_of() {
+    if constexpr (std::is_default_constructible_v<T>) {
+        static const T* const value = new T();
+        return value;
+    } else {
+        return nullptr;
+    }
+}
+
 /// Collects the Digest of each default for ShapeBuilder. It calls no encode() of the user's.
 class MemberDefaults {
  public:
@@ -49,10 +61,6 @@ class MemberDefaults {
         return found == digests_.end() ? std::vector<std::uint64_t>() : found->second;
     }
 
- private:
-    /// Marks a member with different defaults in different places. No value counts as its default.
-    static constexpr std::uint64_t ambiguous = 0;
-
     template <class T>
     static constexpr bool is_read_in_place() {
         if constexpr (codec::EncodesItself<T> || codec::Container<T>)
@@ -60,6 +68,10 @@ class MemberDefaults {
         else
             return codec::Tuple<T> || (std::is_aggregate_v<T> && !std::is_empty_v<T>);
     }
+
+ private:
+    /// Marks a member with different defaults in different places. No value counts as its default.
+    static constexpr std::uint64_t ambiguous = 0;
 
     void merge(const char* tag, std::initializer_list<std::uint64_t> digests) {
         auto known = digests_.try_emplace(tag, digests).first->second.begin();

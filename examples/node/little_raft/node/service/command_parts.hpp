@@ -10,18 +10,6 @@
 
 namespace little_raft::node::detail::web {
 
-/// Returns null if T has no default. The value is never destroyed, because the server's thread may
-/// read it while the process exits.
-template <class T>
-const T* default_of() {
-    if constexpr (std::is_default_constructible_v<T>) {
-        static const T* const value = new T();
-        return value;
-    } else {
-        return nullptr;
-    }
-}
-
 /// Calls `visit(part, initial)` for the value and for each part at any depth. `initial` points to
 /// the part's default value, or is null if there is no default.
 template <class T, class Visit>

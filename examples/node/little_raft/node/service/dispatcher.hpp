@@ -8,6 +8,7 @@
 #include "header_values.hpp"
 #include "openapi.hpp"
 #include "reads.hpp"
+#include "request_fingerprint.hpp"
 
 namespace little_raft::node::detail::web {
 
@@ -54,6 +55,8 @@ class Dispatcher {
         } else if (endpoint.submit) {
             NodeSubmitOptions how = with_key(endpoint.options, request, target);
             restrict_key_to(exchange->caller, how.key);
+            if (!how.key.empty())
+                how.fingerprint = fingerprint_of(request.method, target, arguments);
             how.timeout = timeout;
             endpoint.submit(arguments, exchange->caller, how, responding_to(exchange));
         } else {
@@ -98,7 +101,7 @@ class Dispatcher {
             if (request.idempotency_key->empty())
                 throw Refusal(400, "the Idempotency-Key header is empty");
             // The cluster stores this key, so it is a stored format. The arguments are no part of
-            // it, or a retry with a new timestamp would be applied twice.
+            // it, or a request that reuses the key would be applied instead of being refused.
             how.key = sha256(
                 {to_bytes(request.method), to_bytes(target.segments), *request.idempotency_key});
         }

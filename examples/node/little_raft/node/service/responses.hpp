@@ -68,6 +68,7 @@ inline Response response_to(const NodeError& error) {
     // Another replica may lead.
     if (error.kind == NodeError::not_done || error.reason() == Reason::term_is_over)
         return failure(503, error, "Retry-After: 1\r\n");
+    if (error.reason() == Reason::key_reused) return failure(422, error);
     if (error.kind == NodeError::refused) return failure(400, error);
     if (error.kind == NodeError::threw) return failure(422, error);
     const bool is_final = error.is_answer_gone() || error.reason() == Reason::old_sequence ||

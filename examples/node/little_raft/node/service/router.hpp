@@ -77,6 +77,8 @@ class Endpoint : public Route {
         require(
             options.key.empty() && options.sequence == 0,
             "must not have a fixed key or sequence number, because each request supplies its own");
+        require(!options.fingerprint,
+                "must not have a fixed fingerprint, because each request has its own");
         for (const std::string& text : split(path.substr(1), '/')) add_segment(text);
         if (body_field.empty()) return;
         require(submit != nullptr, "is a read, so it has no body for LITTLE_RAFT_JSON_BODY");

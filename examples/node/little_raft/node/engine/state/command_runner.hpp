@@ -286,7 +286,7 @@ class CommandRunner {
         ReadConditions conditions;
         if (!conditions.take_from(command.bytes))
             throw std::runtime_error("this binary cannot read the conditions of a command");
-        const auto& [key, in_term, needs_version, sequence] = conditions;
+        const auto& [key, in_term, needs_version, sequence, digest] = conditions;
         KeyTable& table = tables.of(sequence);
         const KeyTable::Place guess = guesses_[(command.id.offset - 1) % KeyRows::prefetched_max];
         const KeyTable::Place place = key.empty() ? KeyTable::none : table.find(key, guess);
@@ -294,7 +294,7 @@ class CommandRunner {
         if (auto answer = refusal_or_retry(conditions, table, place)) {
             command.end_with(std::move(*answer));
         } else if (!key.empty()) {
-            command.place = table.claim(place, key, sequence, time_);
+            command.place = table.claim(place, key, sequence, time_, digest);
             if (command.place == KeyTable::none)
                 command.end_with({.bytes = {}, .refusal = Answer::too_many_keys});
             else
@@ -307,9 +307,12 @@ class CommandRunner {
     /// gets the first answer even if its term is over by now.
     std::optional<Answer> refusal_or_retry(const ReadConditions& conditions, const KeyTable& table,
                                            KeyTable::Place place) const {
-        const auto& [key, in_term, needs_version, sequence] = conditions;
+        const auto& [key, in_term, needs_version, sequence, digest] = conditions;
         const bool is_known = place != KeyTable::none;
-        if (is_known && sequence == table[place].sequence) return table.answer_to_retry(place);
+        if (is_known && sequence == table[place].sequence)
+            return CommandDigest::match(digest, table[place].command_digest)
+                       ? table.answer_to_retry(place)
+                       : Answer{.bytes = {}, .refusal = Answer::key_reused};
         if (is_known && sequence < table[place].sequence)
             return Answer{.bytes = {}, .refusal = Answer::old_sequence};
         if (!is_known && sequence > 1)

@@ -15,6 +15,7 @@ struct KeyRow {
     std::chrono::microseconds added = {};
     Answer answer = {};
     std::uint64_t sequence = 0;
+    std::uint64_t command_digest = CommandDigest::unknown;
 };
 
 /// Invariant: each row is once in the hash index and once in the list by age. Runs on the loop.

@@ -3,6 +3,8 @@
 // Safety: which keys it has follows from the log alone. Which answers it has may differ between
 // replicas, because a database is not given its commands again after a restart. So nothing else
 // depends on the answers. A missing answer can be supplied later, from AnswerFile or by a peer.
+// The commands' digests may differ too, because version 0.7.0 drops them. They only choose between
+// a retry's answer and a refusal, neither of which applies the command.
 #ifndef LITTLE_RAFT_NODE_KEY_TABLE_HPP
 #define LITTLE_RAFT_NODE_KEY_TABLE_HPP
 
@@ -91,7 +93,8 @@ class KeyTable {
 
     /// Reserves the key's row, and evicts the oldest key from a full table. `time` is the entry's
     /// time. Returns the row's place, or `none` if the oldest key is too young to go.
-    Place claim(Place place, std::string_view key, std::uint64_t sequence, Microseconds time) {
+    Place claim(Place place, std::string_view key, std::uint64_t sequence, Microseconds time,
+                std::uint64_t command_digest) {
         LITTLE_RAFT_ASSERT(can_decide(place), "no claim is replaced");
         // Only forward steps count, so keys still age after a leader whose clock was ahead.
         if (!empty()) clock_ += std::max(time - last_time_, Microseconds{});
@@ -112,6 +115,7 @@ class KeyTable {
         KeyRow& row = rows_.change(place);
         row.added = clock_;
         row.sequence = sequence;
+        row.command_digest = command_digest;
         states_[place] = State::claimed;
         ++claims_;
         if (first_kept_ == none) first_kept_ = place;

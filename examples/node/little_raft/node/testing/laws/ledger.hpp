@@ -53,6 +53,8 @@ class Ledger {
     static constexpr std::uint64_t timer_mark = std::uint64_t{1} << 63;
     static constexpr const char* first_answer_law =
         "a retry with an idempotency key gets the original result";
+    static constexpr const char* reused_key_law =
+        "a command that reuses a key does not get the other command's outcome";
 
     /// The arguments must outlive this object.
     Ledger(Verdict& verdict, const Setup& setup) : verdict_(verdict), setup_(setup) {}
@@ -87,6 +89,25 @@ class Ledger {
         const Key& key = found->second;
         return *key.positions.rbegin() < std::min(count, command.applied_before) &&
                keyed_ - key.keyed_before <= setup_.tuning.keys_max;
+    }
+    /// Returns the digest of the last command that was applied with this key, which must be known.
+    std::uint64_t last_digest_of(const KeyAndSequence& key) const {
+        const std::size_t position = key.second > 0 ? clients_.known.at(key.first).position
+                                                    : *keys_.at(key.first).positions.rbegin();
+        return conditions_of(history_[position].number).command_digest;
+    }
+    /// Whether the command is the same request as the last one that was applied with its key.
+    /// Precondition: is_retry().
+    bool repeats_last_request(std::uint64_t number) const {
+        const Conditions& own = conditions_of(number);
+        return !differ(own.command_digest, last_digest_of({own.key, own.sequence}));
+    }
+    /// Whether a different request was ever applied with the command's key and number.
+    bool shares_key_with_other_request(std::uint64_t number) const {
+        const Command& command = commands_.at(as_size(number));
+        for (std::size_t position = 0; position < history_.size(); ++position)
+            if (has_key_of(command, position) && is_other_request(command, position)) return true;
+        return false;
     }
     bool may_lack_room_for(const Conditions& conditions) const {
         const std::size_t count = conditions.sequence > 0 ? clients_.known.size() : keyed_;
@@ -202,6 +223,10 @@ class Ledger {
                              return fmt::format("command {} got the result of position {}", number,
                                                 position);
                          });
+        verdict_.require(
+            !has_first_answer || !is_other_request(command, position), reused_key_law, [&] {
+                return fmt::format("command {} got the result of position {}", number, position);
+            });
         std::uint64_t& next = next_answered_[command.process];
         verdict_.require(
             std::exchange(next, number + 1) <= number, "results arrive in the order of submission",
@@ -258,6 +283,15 @@ class Ledger {
                first.sequence == retry.conditions.sequence;
     }
 
+    /// A command without a digest may be an attempt of any request.
+    static bool differ(std::uint64_t a, std::uint64_t b) {
+        return a != b && a != CommandDigest::unknown && b != CommandDigest::unknown;
+    }
+    bool is_other_request(const Command& command, std::size_t position) const {
+        return differ(command.conditions.command_digest,
+                      conditions_of(history_[position].number).command_digest);
+    }
+
     void check_sequence(const std::string& key, std::uint64_t sequence) {
         if (!clients_.find(key) && clients_.highest_of(key) > 0) was_forgotten_.insert(key);
         verdict_.require(
@@ -306,7 +340,7 @@ class Ledger {
     /// Checks the conditions and the order of a command that enters the history.
     void take_command(std::uint64_t number, const NodeApplyContext& context) {
         Command& command = commands_.at(number);
-        const auto& [key, in_term, needs_version, sequence] = command.conditions;
+        const auto& [key, in_term, needs_version, sequence, digest] = command.conditions;
         if (!key.empty()) sequence > 0 ? check_sequence(key, sequence) : check_key(key, context);
         verdict_.require(!in_term || context.number == 0 ||
                              *in_term == NodeLeadership{context.term, std::string(context.cluster)},
@@ -352,6 +386,8 @@ class Ledger {
             sequence > 0 ? clients_.highest_of(key) >= sequence : keys_.contains(key);
         verdict_.require(command.position || is_used,
                          "answer_is_gone is reported only for a command that was applied", detail);
+        verdict_.require(!is_retry(number, applied()) || repeats_last_request(number),
+                         reused_key_law, detail);
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
         if (changes_answers()) return;
         const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);

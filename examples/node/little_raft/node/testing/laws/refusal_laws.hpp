@@ -11,7 +11,7 @@ namespace little_raft::node::detail::simulation {
 class RefusalLaws {
  public:
     /// `other` stands for errors that any command may get, such as a timeout. Clients judges them.
-    enum class Refusal { other, term, keys, version, types, old_sequence, forgotten };
+    enum class Refusal { other, term, keys, version, types, old_sequence, forgotten, reused };
 
     /// A command, and what was true when it was submitted.
     struct Submission {
@@ -32,6 +32,7 @@ class RefusalLaws {
         if (error.reason() == Reason::too_many_keys) return Refusal::keys;
         if (error.reason() == Reason::old_sequence) return Refusal::old_sequence;
         if (error.reason() == Reason::forgotten_client) return Refusal::forgotten;
+        if (error.reason() == Reason::key_reused) return Refusal::reused;
         if (error.reason() != Reason::needs_version) return Refusal::other;
         return text.find("the command needs version") != text.npos ? Refusal::version
                                                                    : Refusal::types;
@@ -56,7 +57,7 @@ class RefusalLaws {
     }
 
     void on_answer(const Submission& submission) {
-        const auto& [key, in_term, needs_version, sequence] =
+        const auto& [key, in_term, needs_version, sequence, digest] =
             ledger_.conditions_of(submission.number);
         if (!key.empty())
             world_.record_feature(sequence > 0 ? "sequence numbers" : "idempotency keys");
@@ -75,8 +76,8 @@ class RefusalLaws {
         auto detail = [&] {
             return fmt::format("command {}: {}", submission.number, error.what());
         };
-        const auto kind = reason == Refusal::term           ? NodeError::refused
-                          : reason >= Refusal::old_sequence ? NodeError::unknown
+        const auto kind = reason == Refusal::term || reason == Refusal::reused ? NodeError::refused
+                          : reason >= Refusal::old_sequence                    ? NodeError::unknown
                                                             : NodeError::not_done;
         world_.verdict.require(error.kind == kind && is_justified(submission, reason), law, detail);
         world_.verdict.require(!must_get_first_answer(submission, reason), Ledger::first_answer_law,
@@ -109,10 +110,11 @@ class RefusalLaws {
                                                  "a refusal for a version",
                                                  "a refusal for new types",
                                                  "an old sequence number",
-                                                 "a forgotten client"};
+                                                 "a forgotten client",
+                                                 "a reused key"};
 
     bool is_justified(const Submission& submission, Refusal reason) const {
-        const auto& [key, in_term, needs_version, sequence] =
+        const auto& [key, in_term, needs_version, sequence, digest] =
             ledger_.conditions_of(submission.number);
         if (reason == Refusal::term) return in_term.has_value();
         if (reason == Refusal::keys)
@@ -122,6 +124,8 @@ class RefusalLaws {
             return sequence > 0 && sequence < ledger_.clients().highest_of(key);
         if (reason == Refusal::forgotten)
             return sequence > 1 && !ledger_.has_known_client_of(submission.number);
+        if (reason == Refusal::reused)
+            return ledger_.shares_key_with_other_request(submission.number);
         if (reason == Refusal::version) return !submission.has_version;
         return submission.has_novelty;
     }
@@ -130,6 +134,9 @@ class RefusalLaws {
     /// refusal. The log decides about terms and keys. The replica itself may decide about the rest,
     /// by the keys that it has applied. A database may be ahead of those keys.
     bool must_get_first_answer(const Submission& submission, Refusal reason) const {
+        if (reason == Refusal::reused)
+            return ledger_.is_retry(submission.number, ledger_.applied()) &&
+                   ledger_.repeats_last_request(submission.number);
         if (reason == Refusal::term || reason == Refusal::keys || reason >= Refusal::old_sequence)
             return ledger_.is_retry(submission.number, ledger_.applied());
         return world_.setup.storage != StateStorage::database &&

@@ -75,7 +75,9 @@ class LastCalls {
         for (const KeyAndSequence& key : keys)
             require_success(Ledger::first_answer_law, [&](const auto& on_end) {
                 clients_.submit(chosen_, world_.draw_command(), timeout, on_end,
-                                {.key = key.first, .sequence = key.second});
+                                {.key = key.first,
+                                 .sequence = key.second,
+                                 .command_digest = world_.ledger.last_digest_of(key)});
             });
     }
 

@@ -28,9 +28,10 @@ class MixedCall {
         Duration its_timeout, const Clients::OnError& on_end = [](auto) {}) {
         if (!at_.run()) return;
         // A new option stops the compilation here. Draw it, and give it laws in the Ledger and in
-        // RefusalLaws. Node turns only_while_leading into in_term, so the loop never sees it.
-        auto [key, in_term, timeout, needs_version, frees_room, sequence, only_while_leading] =
-            NodeSubmitOptions();
+        // RefusalLaws. Node turns only_while_leading into in_term, and fingerprint into a part of
+        // the digest that Clients draws, so the loop sees neither.
+        auto [key, in_term, timeout, needs_version, frees_room, sequence, only_while_leading,
+              fingerprint] = NodeSubmitOptions();
         if (random_.one_in(2)) key = draw_key();
         if (random_.one_in(2)) in_term = draw_term();
         if (random_.one_in(2))
@@ -40,6 +41,8 @@ class MixedCall {
         if (!key.empty() && random_.one_in(3))
             sequence = cluster_.clients.draw_sequence(key, random_);
         Conditions conditions{key, in_term, needs_version, sequence};
+        if (!key.empty())
+            conditions.command_digest = Clients::draw_digest(world_.ledger.submitted());
         if (!release() || !release()->has_new_types || !random_.one_in(8))
             return cluster_.clients.submit_only(at_, draw_command(), *timeout, on_end, conditions,
                                                 frees_room);

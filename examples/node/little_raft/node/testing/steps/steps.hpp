@@ -109,6 +109,8 @@ class Steps {
                  conditions = draw_conditions(step, random)]() mutable {
                     if (Random own(seed + i); seed % 2 == 0 && !conditions.key.empty())
                         conditions.sequence = clients_.draw_sequence(conditions.key, own);
+                    if (!conditions.key.empty())
+                        conditions.command_digest = Clients::draw_digest(mix(seed, i));
                     clients_.submit(at, command, timeout, {}, conditions);
                 });
         }

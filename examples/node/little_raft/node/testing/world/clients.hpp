@@ -50,6 +50,15 @@ class Clients {
                1;
     }
 
+    /// Each simulated command is unique, so its digest alone says which request it is an attempt
+    /// of. Most uses of a key are the same request. Some are another, and some have no digest, as
+    /// if version 0.7.0 had submitted them.
+    static std::uint64_t draw_digest(std::uint64_t seed) {
+        Random random(seed);
+        if (random.one_in(8)) return CommandDigest::unknown;
+        return CommandDigest::of(random.one_in(4) ? 1 + random.below(2) : 0);
+    }
+
     /// Does nothing unless the replica's release has the new types.
     void submit_novelty(
         Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {},
@@ -381,6 +390,7 @@ class Clients {
             case Reason::answer_is_gone:
             case Reason::old_sequence:
             case Reason::forgotten_client:
+            case Reason::key_reused:
                 break;
         }
         return true;
