@@ -8,6 +8,7 @@ std::string line_of(const Everything& item) {
 }
 
 struct Archive {
+    static constexpr bool node_ignores_hash_order = true;
     using Command = std::variant<Everything, std::string>;
 
     std::pair<std::size_t, Everything> apply(const Command& command) {

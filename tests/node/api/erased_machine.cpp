@@ -97,6 +97,36 @@ TEST_CASE("service_compares_answers_across_states_but_not_across_their_own_types
     CHECK(identity_of<std::chrono::seconds>() != identity_of<std::chrono::milliseconds>());
 }
 
+TEST_CASE("service_identifies_its_types_as_the_last_release_does") {
+    enum class Stage { open, paid };
+    struct Order {
+        Stage stage = {};
+        std::chrono::sys_seconds due = {};
+        std::array<int, 2> sizes = {};
+    };
+    Typed<Order, std::vector<Order>> machine;
+    const node::detail::Service service = node::detail::service_of(machine);
+    CHECK(service.state_type == 5245528443871322591U);
+    CHECK(service.answer_type == 3133585977973214995U);
+}
+
+TEST_CASE("service_saves_no_value_whose_decode_throws") {
+    struct Digits {
+        std::string encode() const { return text; }
+        static std::optional<Digits> decode(std::string_view bytes) {
+            if (bytes.empty()) throw std::invalid_argument("no digits");
+            return Digits{std::string(bytes)};
+        }
+        std::string text;
+    };
+    Typed<int, std::vector<Digits>> machine{{{"1"}}};
+    const node::detail::Service service = node::detail::service_of(machine);
+    CHECK_NOTHROW(service.save());
+    machine.state.emplace_back();
+    CHECK_THROWS_WITH(service.save(),
+                      doctest::Contains("Digits that its own decode rejects (no digits)"));
+}
+
 TEST_CASE("exception_of_apply_is_an_answer_unless_its_cause_is_local") {
     using Change = std::function<int()>;
     const auto in_memory = [](const Change& change) {

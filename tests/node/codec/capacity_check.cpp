@@ -1,4 +1,5 @@
-// Ring buffers pass only where the codec would read them back with the same capacity.
+// Ring buffers in commands and states pass only if the codec would read them back with the same
+// capacity. All others grow to hold their items.
 #include "little_raft/node/codec/capacity_check.hpp"
 
 #include <doctest/doctest.h>
@@ -53,6 +54,9 @@ struct Waiting {
     void apply(Command) {}
     GrowingQueue queue;
 };
+struct FixedRing : Recent {
+    void set_capacity(std::size_t) = delete;
+};
 static_assert(has_bounded_container<Histories>() && !has_bounded_container<WithoutRing>());
 
 }  // namespace
@@ -99,4 +103,25 @@ TEST_CASE("ring_buffer_can_get_its_capacity_from_a_derived_class_without_a_chang
     machine.rings[0].push_back(7);
     service_of(restarted).load(service.save()());
     CHECK((restarted.rings == machine.rings));
+}
+
+TEST_CASE("ring_buffer_that_is_read_from_bytes_grows_to_hold_its_items") {
+    const std::vector items{1, 2, 3, 4, 5};
+    const Ring plain = from_bytes<Ring>(to_bytes(items)).value();
+    CHECK(std::ranges::equal(plain, items));
+    CHECK(plain.full());
+    const Sensor larger{Ring(items.begin(), items.end()), {}};
+    CHECK((from_bytes<Sensor>(to_bytes(larger)).value().readings == larger.readings));
+    CHECK(from_bytes<Recent>(to_bytes(std::vector{1})).value().capacity() == 3);
+
+    CHECK(from_bytes<FixedRing>(to_bytes(std::vector{1, 2, 3})).has_value());
+    CHECK(!from_bytes<FixedRing>(to_bytes(items)));
+}
+
+TEST_CASE("ring_buffer_in_a_snapshot_gets_the_capacity_of_the_initial_state") {
+    Histories larger, smaller;
+    larger.recent = Ring(3, 7);
+    smaller.recent = Ring(2);
+    service_of(smaller).load(service_of(larger).save()());
+    CHECK((smaller.recent == Ring(2, 7) && smaller.recent.full()));
 }

@@ -103,19 +103,18 @@ TEST_CASE("loss_is_possible_only_where_the_reader_holds_less") {
         CHECK(!LossCheck(less, more).can_lose());
         CHECK(!LossCheck(less, less).can_lose());
     }
-    const std::pair<DescribedType, DescribedType> not_known[] = {
-        {wide, unknown_width},
-        {enum_of(0b11), narrow},
-        {struct_of({narrow}), leaf(Kind::saved_by_user)},
-        {leaf(Kind::saved_by_user), maybe},
-        {struct_of({narrow}), own_class},
-        {wide, {}},
-        {{}, wide}};
+    const std::pair<DescribedType, DescribedType> not_known[] = {{wide, unknown_width},
+                                                                 {enum_of(0b11), narrow},
+                                                                 {leaf(Kind::saved_by_user), maybe},
+                                                                 {struct_of({narrow}), own_class},
+                                                                 {wide, {}},
+                                                                 {{}, wide}};
     for (const auto& [written, reading] : not_known) {
         CHECK(!LossCheck(written, reading).can_lose());
         CHECK(!LossCheck(written, reading).find_loss("\xcd\1\1"));
     }
     CHECK(LossCheck(list_of(narrow), list_of(any_text)).can_misread());
+    CHECK(LossCheck(struct_of({narrow}), leaf(Kind::saved_by_user)).can_misread());
     const DescribedType moved = variant_of({own_class, struct_of({})});
     CHECK(LossCheck(variant_of({struct_of({})}), moved).can_misread());
 }

@@ -68,19 +68,19 @@ TEST_CASE("shape_describes_each_kind_of_member") {
 TEST_CASE("shape_change_lets_pass_only_kinds_that_keep_their_meaning") {
     // A row for each written kind, and a column for each reading kind. X: it would be misread.
     const std::string_view expected[] = {"..............",   // saved by the user
-                                         "..XXX.XXXXXXXX",   // encoded by the user
-                                         ".X.XXXXXXXXXXX",   // unsigned
-                                         ".XX.XXXXXXXXXX",   // signed
-                                         ".XXX.XXXXXXXXX",   // floating point
-                                         "..XXX.XXXXXXXX",   // string
-                                         "..XXXX.XXXXXXX",   // struct
-                                         ".XXXXXX.XXXXXX",   // variant
-                                         ".XXXXXXX......",   // optional
-                                         ".XXXXXXX..XX..",   // sequence
-                                         ".XXXXXXX...X..",   // set
-                                         ".XXXXXXX......",   // map
-                                         ".XXXXXXX..XX..",   // array
-                                         ".XXXXXXX..XX.."};  // tuple
+                                         "X.XXX.XXXXXXXX",   // encoded by the user
+                                         "XX.XXXXXXXXXXX",   // unsigned
+                                         "XXX.XXXXXXXXXX",   // signed
+                                         "XXXX.XXXXXXXXX",   // floating point
+                                         "X.XXX.XXXXXXXX",   // string
+                                         "X.XXXX.XXXXXXX",   // struct
+                                         "XXXXXXX.XXXXXX",   // variant
+                                         "XXXXXXXX......",   // optional
+                                         "XXXXXXXX..XX..",   // sequence
+                                         "XXXXXXXX...X..",   // set
+                                         "XXXXXXXX......",   // map
+                                         "XXXXXXXX..XX..",   // array
+                                         "XXXXXXXX..XX.."};  // tuple
     for (std::size_t was = 0; was < std::size(expected); ++was) {
         std::string row;
         for (std::size_t is = 0; is < std::size(expected); ++is)

@@ -8,8 +8,9 @@ namespace {
 using namespace node_tests;
 
 struct Shelf {
-    using Command = int;
-    void apply(int) {}
+    using Command = std::string;
+    void apply(const Command& text) { text.empty() ? labels.pop_back() : labels.push_back({text}); }
+    std::size_t count() const { return labels.size(); }
     std::vector<Label> labels;
     std::unique_ptr<Label> chosen;
 };
@@ -42,17 +43,43 @@ TEST_CASE("foreign_types_as_command_answer_and_machine") {
     CHECK(node.submit(nullptr).get().text == std::string(15, 'a') + "-");
 }
 
+TEST_CASE("foreign_value_that_cannot_be_decoded_replaces_no_log_and_no_backup") {
+    const Scratch scratch;
+    NodeOptions usual = sole_voter(scratch), restore = joining(scratch, 2);
+    usual.snapshot_every = 1000;
+    restore.restore = scratch.path + "/backup";
+    {
+        Node<Shelf> node(usual);
+        node.submit("jam").get();
+        node.backup(restore.restore).get();
+        node.submit("bad").get();
+        const doctest::Contains why("Label that its own decode rejects");
+        CHECK_THROWS_WITH(node.backup(restore.restore).get(), why);
+        CHECK_THROWS_WITH(node.snapshot().get(), why);
+    }
+    {
+        Node<Shelf> node(usual);
+        CHECK(node.read(&Shelf::count).get() == 2);
+        node.submit("").get();
+        CHECK_NOTHROW(node.snapshot().get());
+    }
+    Node<Shelf>::recover(restore);
+    restore.restore.clear();
+    CHECK(Node<Shelf>(restore).read(&Shelf::count).get() == 1);
+}
+
 struct Counter {
     using Command = boost::circular_buffer<int>;
-    std::size_t apply(const Command& items) { return count += items.size(); }
-    std::size_t count = 0;
+    /// Returns the number of commands so far, twice.
+    Command apply(const Command&) { return Command(2, ++count); }
+    int count = 0;
 };
 
-TEST_CASE("foreign_ring_buffer_that_would_arrive_empty_is_refused") {
+TEST_CASE("foreign_ring_buffer_never_arrives_empty") {
     const Scratch scratch;
     Node<Counter> node(sole_voter(scratch));
     CHECK(error_of(node.submit(Counter::Command(3, 7))) == NodeError::refused);
-    CHECK(node.submit(Counter::Command()).get() == 0);
+    CHECK((node.submit(Counter::Command()).get() == Counter::Command(2, 1)));
 }
 
 }  // namespace

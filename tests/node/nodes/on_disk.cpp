@@ -4,6 +4,7 @@
 #include "little_raft/node/engine/snapshots/state_files.hpp"
 #include "little_raft/node/engine/state/command_runner.hpp"
 #include "tests/node/fixtures/journal.hpp"
+#include "tests/node/fixtures/snapshot_file.hpp"
 
 namespace {
 

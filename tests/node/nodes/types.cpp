@@ -3,6 +3,7 @@
 #include <boost/container/flat_map.hpp>
 #include <boost/container/small_vector.hpp>
 #include <fstream>
+#include <sstream>
 
 #include "little_raft/node/codec/shape_change.hpp"
 #include "tests/node/fixtures/nodes.hpp"
@@ -203,6 +204,91 @@ TEST_CASE("types_are_checked_at_start") {
     alone.accept_changed_types = true;
     Node<Empty>::recover(alone);  // Its snapshot lacks the member, so the position is free again.
     CHECK(Unsigned(usual).read(value).get() == 0);
+}
+
+struct Account {
+    long limit = 0, balance = 0;
+};
+struct WithReserve {
+    long limit = 0, reserved = 0, balance = 0;
+};
+enum class Verdict { granted, denied };
+enum class WithDelay { granted, delayed, denied };
+
+template <class State, class Result = Verdict>
+struct Bank {
+    using Command = long;
+    Result apply(long amount) { return account.balance += amount, Result::denied; }
+    long balance() const { return account.balance; }
+    State account;
+};
+
+TEST_CASE("types_with_an_insertion_in_the_middle_are_refused") {
+    using Old = Node<Bank<Account>>;
+    using Inserted = Node<Bank<WithReserve>>;
+    Scratch scratch;
+    NodeOptions usual = options(scratch, 1, 1), restore = joining(scratch, 2);
+    restore.restore = scratch.path + "/backup";
+    {
+        Old node(usual);
+        node.submit(500, {.key = "first"}).get();
+        node.snapshot().get();
+        node.backup(restore.restore).get();
+    }
+    const doctest::Contains shifted("balance was member 2");
+    CHECK_THROWS_WITH(Inserted{usual}, shifted);
+    CHECK_THROWS_WITH(Inserted::recover(restore), shifted);
+    CHECK_THROWS_WITH((Node<Bank<Account, WithDelay>>{usual}),
+                      doctest::Contains("stored for retries: the enumerator denied"));
+    std::filesystem::remove(usual.directory + "/types");  // A leader's snapshot has no such file.
+    CHECK_THROWS_WITH(Inserted{usual}, doctest::Contains("a value whose type has changed"));
+    CHECK(Old(usual).read(&Bank<Account>::balance).get() == 500);
+}
+
+template <class C>
+struct Total {
+    using Command = C;
+    void apply(const Command& account) { sum += account.balance; }
+    long sum = 0;
+};
+
+bool log_contains(const std::string& directory, std::string_view text) {
+    for (const auto& file : std::filesystem::directory_iterator(directory)) {
+        if (!file.path().filename().string().starts_with("raft.")) continue;
+        std::ostringstream bytes;
+        bytes << std::ifstream(file.path()).rdbuf();
+        if (bytes.view().find(text) != std::string_view::npos) return true;
+    }
+    return false;
+}
+
+TEST_CASE("types_new_replica_stops_if_it_misreads_the_commands_in_the_log") {
+    Scratch scratch;
+    NodeOptions first = sole_voter(scratch);
+    first.snapshot_every = 0;
+    Node<Total<Account>> leader(first);
+    // The leader registers its types in the background.
+    REQUIRE(eventually([&] { return log_contains(first.directory, "balance"); }));
+    leader.submit({1, 500}).get();
+    Node<Total<WithReserve>> inserted(joining(scratch, 2));
+    leader.add({{2}, own_address(2), true}).wait_for(0s);
+    REQUIRE(eventually([&] { return inserted.status().stopped; }));
+    CHECK(inserted.status().fault.find("balance was member 2") != std::string::npos);
+    CHECK(leader.read(&Total<Account>::sum).get() == 500);
+}
+
+TEST_CASE("types_snapshot_of_fields_is_not_passed_to_load") {
+    Scratch scratch;
+    const NodeOptions usual = options(scratch, 1, 1);
+    {
+        Node<Length> node(usual);
+        node.submit("hello").get();
+        node.snapshot().get();
+    }
+    CHECK_THROWS_WITH(Node<Streamed>{usual}, doctest::Contains("the program saves itself"));
+    std::filesystem::remove(usual.directory + "/types");
+    CHECK_THROWS_WITH(Node<Streamed>{usual}, doctest::Contains("a value whose type has changed"));
+    CHECK(Node<Length>(usual).read(&Length::sum).get() == 5);
 }
 
 TEST_CASE("types_new_member_keeps_its_initial_value") {

@@ -75,6 +75,7 @@ struct Stamps {
 };
 
 struct RarelyRandom {
+    static constexpr bool node_ignores_hash_order = true;
     using Command = int;
     static inline Random outside{1};
     void apply(int number) { is_lucky[number] = number > 40 && outside.one_in(4); }
@@ -104,6 +105,7 @@ struct CountsBytes {
 };
 
 struct TakesAny {
+    static constexpr bool node_ignores_hash_order = true;  // It breaks this promise.
     using Command = int;
     int apply(int number) {
         if (number < 40 || waiting.empty()) return waiting.insert(number), -1;

@@ -7,6 +7,7 @@
 #include "little_raft_node_testing.hpp"
 
 struct Locks {
+    static constexpr bool node_ignores_hash_order = true;
     struct Command {
         bool take = true;
         int lock = 0, who = 0;

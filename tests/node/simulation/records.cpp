@@ -252,7 +252,7 @@ TEST_CASE("upgrade_with_changed_types") {
     require_pass(check_node_upgrade<OtherAnswer>(file.path, {.compare_answers = false}));
     require_report(check_node_upgrade(file.path, {.compare_answers = false}, OtherAnswer{5}),
                    {"a new state machine starts with a different state"});
-    require_report(check_node_upgrade<Tally<1>>(file.path), {"now returns void"});
+    require_report(check_node_upgrade<Adder<int, int, void>>(file.path), {"now returns void"});
 }
 
 TEST_CASE("answers_that_grow_at_their_end_gain_no_other_field") {
@@ -261,7 +261,10 @@ TEST_CASE("answers_that_grow_at_their_end_gain_no_other_field") {
     for (const bool compares : {true, false}) {
         require_pass(check_node_upgrade<Growing<FeeAppended>>(file.path, {compares}));
         require_report(check_node_upgrade<Growing<FeeInserted>>(file.path, {compares}),
-                       {"node_answers_grow_at_end", "Now it returns"});
+                       {"misread the results", "total was member 1"});
+        require_report(
+            check_node_upgrade<Growing<FeeInsertedAndTotalRenamed>>(file.path, {compares}),
+            {"node_answers_grow_at_end", "Now it returns"});
     }
 }
 

@@ -55,6 +55,7 @@ inline int draw_number(Random& random) { return 1 + static_cast<int>(random.belo
 // Plain machines.
 
 struct OldLedger {
+    static constexpr bool node_ignores_hash_order = true;
     struct Deposit {
         int account = 0, amount = 0;
     };
@@ -109,6 +110,7 @@ struct Receipt {
 template <std::uint64_t lowest = 1, std::uint64_t highest = 2>
 struct Ledger {
     static constexpr std::uint64_t node_version_min = lowest, node_version = highest;
+    static constexpr bool node_ignores_hash_order = true;
     using Command = LedgerCommand;
 
     Receipt apply(const Command& command, const NodeApplyContext& context) {
@@ -204,11 +206,19 @@ struct FeeAppended {
 struct FeeInserted {
     int fee = 0, total = 0;
 };
+struct FeeInsertedAndTotalRenamed {
+    int fee = 0, sum = 0;
+};
 template <class Answer>
 struct Growing {
     static constexpr bool node_answers_grow_at_end = true;
     using Command = int;
-    Answer apply(int more) { return {.total = total += more}; }
+    Answer apply(int more) {
+        if constexpr (std::is_same_v<Answer, FeeInsertedAndTotalRenamed>)
+            return {.sum = total += more};
+        else
+            return {.total = total += more};
+    }
     int total = 0;
 };
 

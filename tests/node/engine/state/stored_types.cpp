@@ -282,6 +282,35 @@ TEST_CASE("type_guard_checks_commands_while_a_member_has_a_later_type") {
     CHECK(!site.refuses(5));
 }
 
+TEST_CASE("type_guard_stops_at_a_command_that_only_a_misread_type_can_have_written") {
+    Guarded site, accepting({.accepts_snapshots = true});
+    const std::string other = shape_with(textual), command = to_bytes(std::string("a"));
+    const auto conflict = [&] { return exception_text([&] { site.guard.require_no_conflict(); }); };
+    for (Guarded* each : {&site, &accepting}) each->guard.set_registered({{{2}, {{}, other}}});
+    SUBCASE("the announcement comes first") {
+        for (Guarded* each : {&site, &accepting}) each->guard.set_announced({other});
+        CHECK(conflict() == "");
+        CHECK(site.refuses(1, command));
+        CHECK(!accepting.refuses(1, command));
+    }
+    SUBCASE("the command comes first") {
+        CHECK(!site.refuses(1, command));
+        site.guard.set_announced({site.service.shape, other});
+        CHECK(contains(conflict(), "the command was a string"));
+    }
+    SUBCASE("the register has lagged behind a change of all replicas") {
+        CHECK(!site.refuses(1, small_value));
+        site.guard.set_registered({{{2}, {{}, site.service.shape}}});
+        site.guard.set_announced({other});
+        CHECK(conflict() == "");
+    }
+    SUBCASE("this type may have written the command") {
+        site.guard.set_registered({{{1}, {{}, site.service.shape}}, {{2}, {{}, other}}});
+        site.guard.set_announced({other});
+        CHECK(!site.refuses(1, small_value));
+    }
+}
+
 TEST_CASE("type_guard_checks_what_an_earlier_program_wrote_unless_it_was_accepted") {
     Guarded site({.commands = {{wide, 5}}, .accepted_up_to = 2});
     CHECK(site.guard.follows_newer_program());

@@ -197,8 +197,20 @@ void add_own_bytes(Service& service, M& machine) {
 template <class M>
 void add_members(Service& service, M& machine) {
     static_assert(
+        !HasStreamMembers<M>,
+        "little_raft: save(std::ostream&) and load(std::istream&) need `using NodeState = "
+        "little_raft::NodeStateOffLoop;`. Add that line only if this state machine has no stored "
+        "data yet. Otherwise rename or remove the two functions, because its snapshots were "
+        "written without them");
+    static_assert(
         std::is_aggregate_v<M> || codec::EncodesItself<M>,
         "little_raft: the state machine is not a plain struct, so it needs save and load");
+    static_assert(
+        node_ignores_hash_order<M> || !has_unordered_container<M>(),
+        "little_raft: the state has an unordered container, whose order changes when a snapshot is "
+        "loaded. Use std::map or std::set, which read the same stored data. If nothing depends on "
+        "the order, declare static constexpr bool node_ignores_hash_order = true in the state "
+        "machine");
     service.write_unchecked = [&machine](StreamWriter& out) {
         codec::put(out, std::as_const(machine), 0);
     };
@@ -306,13 +318,13 @@ inline std::uint64_t identify_type(const DescribedType& type) {
     return Digest().add(Digest::digest_format).add(of_parts.empty() ? 0 : of_parts[0]).value() | 1;
 }
 
-/// Names are left out, because compilers spell them differently.
+/// Names are left out, because compilers spell them differently. Replicas compare the result, so it
+/// must not change when ShapePart gains a field.
 template <class M>
 std::uint64_t identify_program(const MachineShape& shape, const Shape& answer) {
-    std::vector<Shape> shapes{shape.command, shape.state};
-    if (!answer.empty()) shapes.push_back(answer);
-    for (Shape& each : shapes)
-        for (ShapePart& part : each) part.name.clear();
+    std::vector<std::vector<UnnamedPart>> shapes{without_names(shape.command),
+                                                 without_names(shape.state)};
+    if (!answer.empty()) shapes.push_back(without_names(answer));
     const bool members[] = {TakesContext<M>, HasTimers<M>, HasOwnDigest<M>};
     Digest digest;
     for (const bool has : members) digest.add(has);
@@ -329,7 +341,8 @@ void add_types(Service& service, const DescribedType& state) {
                        .command_details = command.details,
                        .state_details = state.details,
                        .has_timers = HasTimers<M>,
-                       .answer = answer};
+                       .answer = answer,
+                       .answers_grow_at_end = service.answers_grow_at_end};
     service.answer_type = shape.answer_id = identify_type(answer);
     // Another version may compute node_digest() in another way.
     const std::uint64_t of_digest = HasOwnDigest<M> ? service.version_max : identify_type(state);

@@ -176,6 +176,13 @@ concept SavesToStream = (IsOffLoop<M> || has_thread<M>()) &&
                             requires(M & m, std::ostream& out) { m.save(out); } ||
                             requires(M & m, std::istream& in) { m.load(in); });
 
+/// The braces rule out templates, such as those for an archive of a serialization library.
+template <class M>
+concept HasStreamMembers = requires(M& m, std::ostream& out, std::istream& in) {
+    m.save({out});
+    m.load({in});
+};
+
 template <class M>
 constexpr void check_database_members() {
     using Path = const std::filesystem::path&;

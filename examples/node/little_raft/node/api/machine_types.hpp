@@ -42,6 +42,14 @@ struct ReplicaFault : std::runtime_error {
 /// encode and decode. Nothing else touches the machine meanwhile.
 struct NodeStateOffLoop {};
 
+/// Whether a machine promises that nothing depends on the iteration order of the unordered
+/// containers in its state. Declare `static constexpr bool node_ignores_hash_order = true;` in the
+/// machine, or specialize this variable for it.
+template <class M>
+inline constexpr bool node_ignores_hash_order = requires {
+    requires M::node_ignores_hash_order;
+};
+
 /// With `using NodeState = NodeStateOnDisk;` a machine keeps its state in a database. It has:
 /// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
 /// - `std::string position() const`: the one stored last; empty if there is none.

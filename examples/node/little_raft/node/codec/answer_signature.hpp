@@ -26,6 +26,25 @@ class AnswerSignature {
         return in.complete() ? static_cast<std::uint32_t>(signature.digest_.value()) | 1 : 0;
     }
 
+    /// Describes a field or enumerator that has moved where signatures would not show it, so that
+    /// a stored answer would be misread.
+    static std::optional<std::string> find_hidden_move(const Shape& written, const Shape& reading,
+                                                       bool may_lack_last_fields) {
+        std::optional<std::string> move;
+        for_each_part_pair(written, reading, [&](std::uint32_t old_place, std::uint32_t new_place) {
+            const ShapePart &source = written[old_place], &target = reading[new_place];
+            if (ShapeChange::is_counted(source) && ShapeChange::is_counted(target)) return true;
+            if (move || source.kind != target.kind) return false;
+            const auto found = ShapeChange::find_moved_name(written, old_place, reading, new_place);
+            if (source.kind == ShapePart::variant) return !found;
+            const std::size_t had = source.children.size(), has = target.children.size();
+            if (may_lack_last_fields ? had > has : had != has) return false;
+            move = found;
+            return true;
+        });
+        return move;
+    }
+
  private:
     AnswerSignature(const DescribedType& type, bool may_lack_last_fields)
         : type_(type), may_lack_last_fields_(may_lack_last_fields) {}

@@ -1,60 +1,14 @@
 // The codec saves only a container's items, so a ring buffer gets its capacity from the value into
 // which it is read. With another capacity, it would drop other items than the original. This file
-// detects that before anything is written. It costs nothing for types without such a container.
+// detects that before a command or a state is written. It costs nothing for other types.
 #ifndef LITTLE_RAFT_NODE_CAPACITY_CHECK_HPP
 #define LITTLE_RAFT_NODE_CAPACITY_CHECK_HPP
 
 #include <stdexcept>
 
-#include "codec.hpp"
+#include "type_search.hpp"
 
 namespace little_raft::node::detail {
-
-/// Such as boost::circular_buffer. A container with reserve(count) grows when it is full.
-template <class T>
-concept BoundedContainer = codec::Container<T> && requires(const T& all) {
-    all.full();
-    static_cast<std::size_t>(all.capacity());
-} && !requires(T & all, std::size_t count) {
-    all.reserve(count);
-};
-
-/// `Outer` are the types around T, so that a recursive type ends the search.
-template <class T, class... Outer>
-constexpr bool has_bounded_container();
-
-template <class... Outer>
-struct SearchParts {
-    template <class... Parts>
-    auto operator()(const Parts&...) const {
-        return std::bool_constant<(has_bounded_container<Parts, Outer...>() || ...)>();
-    }
-    template <class... Parts>
-    static constexpr bool of_variant(const std::variant<Parts...>*) {
-        return (has_bounded_container<std::remove_const_t<Parts>, Outer...>() || ...);
-    }
-};
-
-template <class T, class... Outer>
-constexpr bool has_bounded_container() {
-    using Search = SearchParts<T, Outer...>;
-    if constexpr ((std::is_same_v<T, Outer> || ...) || WrittenAsIs<T> || codec::EncodesItself<T> ||
-                  std::is_empty_v<T>)
-        return false;
-    else if constexpr (BoundedContainer<T>)
-        return true;
-    else if constexpr (codec::is_a<T, std::optional> || codec::Container<T> ||
-                       (codec::Tuple<T> && requires(T & all) { all.size(); }))
-        return has_bounded_container<std::remove_const_t<typename T::value_type>, T, Outer...>();
-    else if constexpr (codec::is_a<T, std::variant>)
-        return Search::of_variant(static_cast<const T*>(nullptr));
-    else if constexpr (codec::Tuple<T>)
-        return decltype(std::apply(Search(), std::declval<const T&>()))::value;
-    else if constexpr (std::is_aggregate_v<T>)
-        return decltype(detail::with_fields(std::declval<const T&>(), Search()))::value;
-    else
-        return false;
-}
 
 /// The capacities within a value, and whether they would come back when the value is read.
 class Capacities {
@@ -104,7 +58,7 @@ class Capacities {
         } else if constexpr (codec::is_a<T, std::variant>) {
             std::visit([this](const auto& held) { this->add_item(held); }, value);
         } else if constexpr (codec::Container<T>) {
-            if constexpr (BoundedContainer<T>) in_place_.push_back(value.capacity());
+            if constexpr (codec::BoundedContainer<T>) in_place_.push_back(value.capacity());
             for (const typename T::value_type& item : value) add_item(item);
         } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
             for (const auto& item : value) add(item);

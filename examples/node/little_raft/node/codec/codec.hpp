@@ -56,6 +56,14 @@ concept Container = requires(T& all, typename T::value_type item) {
     all.clear();
     all.insert(all.end(), std::move(item));
 };
+/// Such as boost::circular_buffer. A container with reserve(count) grows when it is full.
+template <class T>
+concept BoundedContainer = Container<T> && requires(const T& all) {
+    all.full();
+    static_cast<std::size_t>(all.capacity());
+} && !requires(T & all, std::size_t count) {
+    all.reserve(count);
+};
 template <class T>
 concept Tuple = requires {
     std::tuple_size<T>::value;
@@ -153,7 +161,10 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
     if constexpr (WrittenAsIs<T>) {
         out.bytes(value);
     } else if constexpr (EncodesItself<T>) {
-        out.bytes(detail::encode_by_user(value));
+        const auto& bytes = detail::encode_by_user(value);
+        // Safety: a stream is a snapshot or a backup, which replaces the earlier copy of the state.
+        if constexpr (!std::is_same_v<Out, Writer>) detail::require_decodable<T>(bytes);
+        out.bytes(bytes);
     } else if constexpr (Scalar<T>) {
         out.number(codec::to_number(value));
     } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -219,16 +230,28 @@ auto blank_item() {
         return typename T::value_type();
 }
 
+/// Grows a full ring buffer that still has to take `count` items, and returns false if it cannot.
+template <BoundedContainer T>
+bool grow_if_full(T& all, [[maybe_unused]] std::size_t count) {
+    if constexpr (requires { all.set_capacity(count); })
+        if (all.full()) all.set_capacity(all.size() + std::min(count, all.size() + 1));
+    return !all.full();
+}
+
 template <class T, class In>
 void take_container(In& in, T& all, int depth) {
     detail::require_plain_container<T>();
     using Item = decltype(blank_item<T>());
     all.clear();
-    for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count)
+    for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count) {
+        // A stream is a snapshot, whose capacities must match those of a replay of the log.
+        if constexpr (BoundedContainer<T> && std::is_same_v<In, Reader>)
+            if (!codec::grow_if_full(all, static_cast<std::size_t>(count))) return in.refuse();
         detail::with_blank<Item>([&](Item& item) {
             codec::take(in, item, depth);
             all.insert(all.end(), std::move(item));
         });
+    }
 }
 
 template <class T, class In>

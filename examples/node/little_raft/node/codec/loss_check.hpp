@@ -126,8 +126,7 @@ class LossCheck {
     /// Notes what the reader can lose of one part. Returns whether to compare the children too.
     bool compare(std::uint32_t written, std::uint32_t reading) {
         const ShapePart &source = written_.shape.at(written), &target = reading_.shape.at(reading);
-        if (source.kind == ShapePart::saved_by_user || target.kind == ShapePart::saved_by_user)
-            return false;
+        if (source.kind == ShapePart::saved_by_user) return false;
         if (ShapeChange::misreads_part(written_.shape, written, reading_.shape, reading)) {
             misread_.emplace(written, reading);
             can_lose_ = true;

@@ -31,7 +31,7 @@ constexpr std::size_t count_fields() {
 /// Calls `use` once, with all members, and returns its result; not for an empty struct. T has no
 /// base class and no C array.
 template <class T, class Use>
-auto with_fields(T& value, [[maybe_unused]] Use use) {
+constexpr auto with_fields(T& value, [[maybe_unused]] Use use) {
     constexpr std::size_t count = count_fields<std::remove_const_t<T>>();
     static_assert(
         count <= fields_max,

@@ -30,6 +30,9 @@ struct ShapePart {
     std::uint64_t length = 0;                  ///< Only an array or a tuple has a length.
     std::string unit = {}, clock = {};         ///< Only durations and time points set these.
     std::string name = {};                     ///< Only a struct, class or enum has a name.
+    /// The names of a struct's fields, or an enum's enumerator_names(). It is empty if they are
+    /// unknown, as in all shapes that were stored before version 0.8.0.
+    std::vector<std::string> inner_names = {};
 
     friend bool operator==(const ShapePart&, const ShapePart&) = default;
 };
@@ -43,6 +46,22 @@ inline bool is_well_formed(const Shape& shape) {
         for (const std::uint32_t child : part.children)
             if (child >= shape.size()) return false;
     return true;
+}
+
+/// A ShapePart as replicas digest it in order to compare their programs. This is a format on the
+/// wire, so it keeps an empty `name`.
+struct UnnamedPart {
+    ShapePart::Kind kind;
+    std::vector<std::uint32_t> children;
+    std::uint64_t length;
+    std::string unit, clock, name = {};
+};
+
+inline std::vector<UnnamedPart> without_names(const Shape& shape) {
+    std::vector<UnnamedPart> parts;
+    for (const ShapePart& part : shape)
+        parts.push_back({part.kind, part.children, part.length, part.unit, part.clock});
+    return parts;
 }
 
 /// Which values a part holds. Zero or empty means unknown. This is a stored format. It is separate
@@ -75,25 +94,11 @@ struct MachineShape {
     DescribedType answer = {};  ///< Empty for void.
     /// Service::answer_type and Service::state_type.
     std::uint64_t answer_id = 0, state_id = 0;
+    bool answers_grow_at_end = false;  ///< Version 0.7.0 lacks it.
 
     DescribedType command_type() const { return {command, command_details}; }
     DescribedType state_type() const { return {state, state_details}; }
 };
-
-/// Returns the name of T as g++ and clang++ print it, without RTTI.
-template <class T>
-auto type_name() {
-    const std::string_view signature = __PRETTY_FUNCTION__;
-    const std::size_t begin = signature.find("T = ") + 4;
-    return signature.substr(begin, signature.size() - begin - 1);
-}
-
-/// Strips scopes and template arguments, which compilers spell differently. The signatures of
-/// stored answers depend on the result.
-inline std::string_view short_name(std::string_view name) {
-    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
-    return name.substr(name.rfind(':') + 1);
-}
 
 /// Turns a C++ type into data, so that a program can compare its types with those of other
 /// programs. Each type gets exactly one part. It runs in the thread that constructs the Node.
@@ -167,7 +172,7 @@ class ShapeBuilder {
         if constexpr (codec::EncodesItself<T>) {
             return named<T>({ShapePart::encoded_by_user});
         } else if constexpr (std::is_enum_v<T>) {
-            return named<T>(describe<std::underlying_type_t<T>>());
+            return named<T>(describe<std::underlying_type_t<T>>(), enumerator_names<T>());
         } else if constexpr (std::is_floating_point_v<T>) {
             return {ShapePart::floating_point};
         } else if constexpr (std::is_integral_v<T>) {
@@ -191,7 +196,8 @@ class ShapeBuilder {
             return {ShapePart::tuple, add_all(std::type_identity<Items>()), std::tuple_size_v<T>};
         } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
             using Members = decltype(detail::with_fields(std::declval<T&>(), ListTypes()));
-            return named<T>({ShapePart::plain_struct, add_all(std::type_identity<Members>())});
+            return named<T>({ShapePart::plain_struct, add_all(std::type_identity<Members>())},
+                            field_names<T>());
         } else {
             return named<T>({ShapePart::plain_struct});
         }
@@ -240,8 +246,9 @@ class ShapeBuilder {
     }
 
     template <class T>
-    static ShapePart named(ShapePart part) {
+    static ShapePart named(ShapePart part, std::vector<std::string> inner_names = {}) {
         part.name = type_name<T>();
+        part.inner_names = std::move(inner_names);
         return part;
     }
 

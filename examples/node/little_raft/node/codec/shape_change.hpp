@@ -10,7 +10,7 @@ namespace little_raft::node::detail {
 
 /// Finds changes of a type by which old bytes would silently get another meaning. A change that the
 /// codec reads correctly or refuses value by value, such as a narrower integer, passes. So does
-/// whatever the user's own code decodes. It needs only the shapes, and runs in its caller's thread.
+/// whatever the user's `decode` reads. It needs only the shapes, and runs in its caller's thread.
 class ShapeChange {
  public:
     /// The first place that would be misread, and why. `root` is what to call the whole type.
@@ -22,9 +22,23 @@ class ShapeChange {
     /// Whether the part at `old_place` would be misread, apart from its children.
     static bool misreads_part(const Shape& written, std::uint32_t old_place, const Shape& reading,
                               std::uint32_t new_place) {
+        return !reads(written.at(old_place), reading.at(new_place)) ||
+               find_moved_name(written, old_place, reading, new_place);
+    }
+
+    /// Describes a field, enumerator or alternative of this part that has another position now.
+    /// These often have equal shapes, so only their names show that they were reordered.
+    static std::optional<std::string> find_moved_name(const Shape& written, std::uint32_t old_place,
+                                                      const Shape& reading,
+                                                      std::uint32_t new_place) {
         const ShapePart &source = written.at(old_place), &target = reading.at(new_place);
-        return !reads(source, target) ||
-               ShapeChange(written, reading).find_moved_alternative(source, target);
+        if (source.kind != target.kind) return std::nullopt;
+        const ShapeChange change(written, reading);
+        for (std::size_t from = 0; from < count_names(source); ++from)
+            for (std::size_t to = 0; to < count_names(target); ++to)
+                if (change.has_moved(source, from, target, to))
+                    return describe_move(inner_name(reading, target, to), target, from, to);
+        return std::nullopt;
     }
 
     static bool is_counted(const ShapePart& part) {
@@ -59,7 +73,8 @@ class ShapeChange {
         const ShapePart &source = written_.at(old_place), &target = reading_.at(new_place);
         if (!reads(source, target))
             return fmt::format("{} was {} but is now {}", path, describe(source), describe(target));
-        if (auto moved = find_moved_alternative(source, target)) return path + ": " + *moved;
+        if (auto moved = find_moved_name(written_, old_place, reading_, new_place))
+            return path + ": " + *moved;
         for (std::size_t i = 0; i < common_children(source, target); ++i) {
             const std::string below = path + ", " + name_of_child(target, i);
             if (auto found = compare(child(source, i), child(target, i), below)) return found;
@@ -69,7 +84,9 @@ class ShapeChange {
 
     /// Whether the part `target` keeps the meaning of the part `source`, apart from their children.
     static bool reads(const ShapePart& source, const ShapePart& target) {
-        if (source.kind == saved_by_user || target.kind == saved_by_user) return true;
+        // The codec refuses bytes that are not its own, but a machine's load() may accept anything.
+        if (source.kind == saved_by_user) return true;
+        if (target.kind == saved_by_user) return false;
         if (target.kind == encoded_by_user) return is_bytes(source);
         // Any text passes for a struct's members, because each ASCII byte is a number.
         if (source.kind == encoded_by_user) return target.kind == string;
@@ -83,28 +100,41 @@ class ShapeChange {
         return true;
     }
 
-    /// Alternatives often have equal shapes, so only their names show that they were reordered.
-    std::optional<std::string> find_moved_alternative(const ShapePart& source,
-                                                      const ShapePart& target) const {
-        if (source.kind != variant || target.kind != variant) return std::nullopt;
-        for (std::size_t from = 0; from < source.children.size(); ++from)
-            for (std::size_t to = 0; to < target.children.size(); ++to)
-                if (has_moved(source, from, target, to))
-                    return fmt::format("{} was alternative {} but is now alternative {}",
-                                       reading_.at(target.children[to]).name, from + 1, to + 1);
-        return std::nullopt;
+    static bool is_struct_or_variant(const ShapePart& part) {
+        return part.kind == plain_struct || part.kind == variant;
+    }
+    static std::size_t count_names(const ShapePart& part) {
+        return is_struct_or_variant(part) ? part.children.size() : part.inner_names.size();
+    }
+    /// The name of a field, enumerator or alternative. It is empty if it is unknown.
+    static std::string_view inner_name(const Shape& shape, const ShapePart& part, std::size_t i) {
+        if (part.kind == variant) return shape.at(part.children[i]).name;
+        return i < part.inner_names.size() ? part.inner_names[i] : std::string_view();
     }
 
-    /// Whether alternative `from` has become alternative `to`. An equal name is no proof: it may
-    /// have passed to a new type, while the old type stays in its place under another name.
+    static std::string describe_move(std::string_view name, const ShapePart& part, std::size_t from,
+                                     std::size_t to) {
+        if (part.kind == variant)
+            return fmt::format("{} was alternative {} but is now alternative {}", name, from + 1,
+                               to + 1);
+        if (part.kind == plain_struct)
+            return fmt::format("{} was member {} of {} but is now member {}", name, from + 1,
+                               part.name, to + 1);
+        return fmt::format("the enumerator {} of {} was {} but is now {}", name, part.name, from,
+                           to);
+    }
+
+    /// Whether position `from` has become position `to`. An equal name is no proof: it may have
+    /// passed to a new type, while the old type stays in its place under another name.
     bool has_moved(const ShapePart& source, std::size_t from, const ShapePart& target,
                    std::size_t to) const {
         auto have_one_name = [&](std::size_t old_place, std::size_t new_place) {
-            const std::string& name = written_.at(source.children[old_place]).name;
-            return !name.empty() && name == reading_.at(target.children[new_place]).name;
+            const std::string_view name = inner_name(written_, source, old_place);
+            return !name.empty() && name == inner_name(reading_, target, new_place);
         };
         const std::size_t earlier = std::min(from, to);
         if (!have_one_name(from, to) || have_one_name(earlier, earlier)) return false;
+        if (!is_struct_or_variant(source)) return true;
         return look_alike(source.children[from], target.children[to]) ||
                !look_alike(source.children[earlier], target.children[earlier]);
     }

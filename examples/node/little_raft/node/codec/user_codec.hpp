@@ -4,8 +4,11 @@
 
 #include <concepts>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
+
+#include "names.hpp"
 
 namespace little_raft {
 
@@ -62,6 +65,23 @@ std::optional<T> decode_by_user(std::string_view bytes) {
     } else {
         return T::decode(bytes);
     }
+}
+
+/// Throws unless T's decode accepts the bytes that its encode has written.
+template <class T>
+void require_decodable(std::string_view bytes) {
+    std::string why;
+    try {
+        if (detail::decode_by_user<T>(bytes)) return;
+    } catch (const std::bad_alloc&) {
+        throw;
+    } catch (const std::exception& thrown) {
+        why = std::string(" (") + thrown.what() + ")";
+    }
+    throw std::runtime_error("the state contains a value of type " + std::string(type_name<T>()) +
+                             " that its own decode rejects" + why +
+                             ", so it could not be loaded again. Remove that value with a command, "
+                             "or deploy a decode that accepts it");
 }
 
 namespace codec {

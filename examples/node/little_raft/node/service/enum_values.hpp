@@ -33,10 +33,8 @@ auto number_of(T value) {
 /// Bit N is set if the compiler has no name for the value First + N.
 template <class T, int First, std::size_t... N>
 std::uint64_t unnamed_from(std::index_sequence<N...>) {
-    std::string signature =
-        signature_with_values<enum_with_value<T>(static_cast<std::size_t>(First) + N)...>();
-    std::erase(signature, '-');  // The parser knows no negative numbers.
-    return ~parse_enumerators(signature);
+    return ~parse_enumerators(
+        signature_with_values<enum_with_value<T>(static_cast<std::size_t>(First) + N)...>());
 }
 
 /// The compiler must be asked about each value. These values cover each enum of 8 bits.

@@ -5,7 +5,7 @@
 
 #include "../../api/options.hpp"
 #include "../../api/service.hpp"
-#include "../../codec/loss_check.hpp"
+#include "../../codec/answer_signature.hpp"
 #include "../../codec/type_history.hpp"
 #include "../../storage/storage.hpp"
 #include "proposal.hpp"
@@ -83,12 +83,13 @@ class StoredTypes {
         Index accepted_up_to = {};
         // The last process has accepted whichever snapshot it has left. Version 0.3.0 ignores it.
         bool accepts_snapshots = false;
+        Shape answer = {};  // That of the latest program. Version 0.7.0 ignores it.
 
         bool is_well_formed() const {
             for (const auto* versions : {&commands, &states})
                 for (const StoredType& version : *versions)
                     if (!detail::is_well_formed(version.shape)) return false;
-            return detail::is_well_formed(previous_command.shape);
+            return detail::is_well_formed(previous_command.shape) && detail::is_well_formed(answer);
         }
     };
 
@@ -98,6 +99,8 @@ class StoredTypes {
         auto own = from_bytes<MachineShape>(shape_).value_or(MachineShape{unknown, unknown});
         contents_ = {{StoredType{own.command, {}, own.command_details}},
                      {StoredType{own.state, {}, own.state_details}}};
+        contents_.answer = own.answer.shape;
+        answers_grow_at_end_ = own.answers_grow_at_end;
     }
 
     /// Checks this program against the file, and derives the file's new contents and the history.
@@ -106,6 +109,7 @@ class StoredTypes {
         if (!stored) return;
         check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
         check_and_keep(has_state, stored->states, contents_.states, "the state");
+        if (has_state || has_database_) check_answers(stored->answer);
         if (!contents_.accepts_snapshots) {
             contents_.accepted_up_to = accepted_earlier(*stored);
             contents_.previous_command = previous_command(*stored);
@@ -117,6 +121,13 @@ class StoredTypes {
                 history_.commands.push_back({version.type(), version.replaced_at->value});
         for (const StoredType& version : contents_.states)
             if (version.replaced_at) history_.states.push_back(version.type());
+    }
+
+    /// Snapshots and databases keep answers for retries. Their signatures catch all other changes.
+    void check_answers(const Shape& stored) const {
+        if (const auto move =
+                AnswerSignature::find_hidden_move(stored, contents_.answer, answers_grow_at_end_))
+            refuse_or_log("the results that are stored for retries: " + *move, {});
     }
 
     /// Returns the index up to which an earlier --accept-changed-types still holds. A program that
@@ -165,10 +176,12 @@ class StoredTypes {
             const bool is_same = earlier.shape == kept.front().shape &&
                                  !LossCheck(earlier.type(), kept.front().type()).can_lose();
             if (is_same || replaced_at < snapshot_index_) continue;
-            const auto place =
-                ShapeChange::find_misreading(earlier.shape, kept.front().shape, root);
+            const auto place = shape_.empty() ? std::nullopt
+                                              : ShapeChange::find_misreading(
+                                                    earlier.shape, kept.front().shape, root);
             if (place && has_data) {
-                refuse_or_log(*place, LossCheck(earlier.type(), kept.front().type()));
+                refuse_or_log(*place,
+                              LossCheck(earlier.type(), kept.front().type()).lacking_members());
                 continue;
             }
             if (place)
@@ -183,15 +196,17 @@ class StoredTypes {
     }
 
     /// --accept-changed-types opens such data. The error does not advise it, as values may change.
-    void refuse_or_log(const std::string& misreading, const LossCheck& check) const {
+    void refuse_or_log(const std::string& misreading,
+                       const std::set<std::string>& lacking_members) const {
         if (!contents_.accepts_snapshots)
             throw DiskError(
                 fmt::format("this binary would misread the data that {} describes: {}. Undo that "
-                            "change. To change a field's type, keep the old field, append a new "
+                            "change. Add fields and enumerators only at the end, with new names. "
+                            "To change a field's type, keep the old field, append a new "
                             "one, and convert the value in on_node_upgrade",
                             file_.path, misreading));
         log_.warn("stored values may be misread because of --accept-changed-types: {}", misreading);
-        for (const std::string& member : check.lacking_members())
+        for (const std::string& member : lacking_members)
             log_.warn("stored values will lose {} because of --accept-changed-types", member);
     }
 
@@ -201,7 +216,7 @@ class StoredTypes {
     std::string shape_;
     Contents contents_;
     TypeHistory history_;
-    bool is_recorded_ = false, has_database_ = false;
+    bool is_recorded_ = false, has_database_ = false, answers_grow_at_end_ = false;
 };
 
 }  // namespace little_raft::node::detail

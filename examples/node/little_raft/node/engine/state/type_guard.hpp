@@ -12,6 +12,7 @@
 #include "../../codec/type_usage.hpp"
 #include "../../util/logger.hpp"
 #include "program_register.hpp"
+#include "type_conflict.hpp"
 
 namespace little_raft::node::detail {
 
@@ -63,9 +64,15 @@ class TypeGuard {
         for (const auto& [id, program] : programs) shapes.push_back(program.shape);
         registered_ = writers_among(shapes);
         is_register_in_use_ = !shapes.empty();
+        if (!history_.accepts_snapshots) conflict_.set_registered(command_types(shapes));
     }
     void set_announced(const std::vector<std::string_view>& shapes) {
         announced_ = writers_among(shapes);
+        conflict_.set_announced(command_types(shapes));
+    }
+    /// Throws Unreadable; see TypeConflict. The loop calls this after each announcement.
+    void require_no_conflict() const {
+        if (const auto fault = conflict_.fault()) throw Unreadable(*fault);
     }
 
     // ----- Commands ------------------------------------------------------------------------------
@@ -75,7 +82,8 @@ class TypeGuard {
         // Without the register, the other members may still run what has run here before.
         if (is_register_in_use_ && !earlier_.empty())
             std::erase_if(earlier_, [&](const WriterType& one) { return one.last_index < index_; });
-        watches_commands_ = !earlier_.empty() || !registered_.empty() || !announced_.empty();
+        watches_commands_ = !earlier_.empty() || !registered_.empty() || !announced_.empty() ||
+                            conflict_.watches_commands();
     }
     /// If this is false, on_command() is needed only for commands that the database has already.
     bool watches_commands() const { return watches_commands_; }
@@ -88,6 +96,8 @@ class TypeGuard {
             throw_unreadable("a command");
         is_accepted ? log_losses_in(bytes) : check_command(bytes);
         if (is_in_database && usage_) usage_->add(bytes);  // Otherwise Service::apply adds it.
+        if (!is_accepted && !is_in_database) conflict_.on_command(bytes);
+        require_no_conflict();
     }
 
     // ----- Snapshots -----------------------------------------------------------------------------
@@ -170,6 +180,13 @@ class TypeGuard {
             writers.push_back({std::move(check), last_index});
     }
 
+    static TypeConflict::Types command_types(const std::vector<std::string_view>& shapes) {
+        TypeConflict::Types types;
+        for (const std::string_view shape : std::set(shapes.begin(), shapes.end()))
+            types.push_back(parse_shape(shape).command_type());
+        return types;
+    }
+
     std::vector<WriterType> writers_among(const std::vector<std::string_view>& shapes) const {
         std::vector<WriterType> writers;
         for (const std::string_view shape : std::set(shapes.begin(), shapes.end()))
@@ -238,6 +255,7 @@ class TypeGuard {
     const Service& service_;
     const TypeHistory& history_ = service_.type_history;
     MachineShape own_;
+    TypeConflict conflict_{own_.command_type()};
     Logger log_;
     Losses logged_;
     std::shared_ptr<TypeUsage> usage_ = service_.command_usage;

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
 #define LITTLE_RAFT_NODE_TESTING_UPGRADE_CHECK_HPP
 
+#include "../../codec/answer_signature.hpp"
 #include "../../codec/type_usage.hpp"
 #include "list_replay.hpp"
 
@@ -85,6 +86,11 @@ class UpgradeCheck {
                          {"it would misread old commands", upgrade_faults::keep_old_types});
         require_readable(record_.state.shape, program.state, "The state",
                          {"it would misread old snapshots", upgrade_faults::keep_old_types});
+        if (const auto move = AnswerSignature::find_hidden_move(
+                record_.answer_shape, subject_.answer_shape, program.answers_grow_at_end))
+            throw ReplayFailure{{"it would misread the results that are stored for retries",
+                                 upgrade_faults::keep_old_types},
+                                "The result: " + *move + ".\n"};
     }
 
     /// A node refuses a database that has ever applied a command with a part that the program

@@ -1,0 +1,132 @@
+// The names of fields and enumerators, and which changes of them show that values would shift.
+#include "little_raft/node/codec/names.hpp"
+
+#include <doctest/doctest.h>
+
+#include "little_raft/node/codec/answer_signature.hpp"
+
+namespace {
+
+using namespace little_raft::node;
+using namespace little_raft::node::detail;
+using Names = std::vector<std::string>;
+
+struct Account {
+    long limit = 0, balance = 0;
+};
+struct Inserted {
+    long limit = 0, reserved = 0, balance = 0;
+};
+struct Swapped {
+    long balance = 0, limit = 0;
+};
+struct RenamedAndAppended {
+    long overdraft = 0, balance = 0, reserved = 0;
+};
+/// The manual's way to change the type of a field.
+struct Converted {
+    long limit = 0, old_balance = 0;
+    double balance = 0;
+};
+
+enum class Stage { open, paid, refunded = 3 };
+enum class InsertedStage { open, held, paid, refunded };
+enum class FilledStage { created, paid, disputed, refunded, closed };
+
+template <class Key, class Value>
+struct Unusual {
+    struct Empty {};
+    Account first;
+    [[no_unique_address]] Empty empty;
+    mutable std::map<Key, Value> by_key2;
+};
+
+template <class Old, class New>
+std::string misreading() {
+    return ShapeChange::find_misreading(ShapeBuilder::shape_of<Old>(),
+                                        ShapeBuilder::shape_of<New>(), "it")
+        .value_or("");
+}
+
+template <class Old, class New>
+bool has_hidden_move(bool grows_at_end = false) {
+    return AnswerSignature::find_hidden_move(ShapeBuilder::shape_of<Old>(),
+                                             ShapeBuilder::shape_of<New>(), grows_at_end)
+        .has_value();
+}
+
+}  // namespace
+
+TEST_CASE("fields_and_enumerators_have_names") {
+    struct Local {
+        int only = 0;
+    };
+    enum Unscoped { low, high7 };
+    CHECK(field_names<Account>() == Names{"limit", "balance"});
+    CHECK(field_names<Local>() == Names{"only"});
+    CHECK(field_names<Unusual<int, std::pair<int, Local>>>() == Names{"first", "empty", "by_key2"});
+    CHECK(enumerator_names<Stage>() == Names{"open", "paid", "", "refunded"});
+    CHECK(enumerator_names<Unscoped>() == Names{"low", "high7"});
+    CHECK(enumerator_names<std::byte>().empty());
+}
+
+TEST_CASE("names_are_the_same_in_the_signatures_of_both_compilers") {
+    const char* of_gcc =
+        "f() [with auto ...Values = {(& U<A<1, 2> >::object.U<A<1, 2> >::value.A<1, 2>::limit), "
+        "(& U<{anonymous}::A>::object.value.main()::A::b2), (A::E)-3, A::red}]";
+    const char* of_clang = "f() [Values = <&object.value.limit, &object.value.b2, -3, red>]";
+    for (const char* signature : {of_gcc, of_clang}) {
+        CHECK(parse_names(signature, 4) == Names{"limit", "b2", "", "red"});
+        CHECK(parse_names(signature, 3).empty());
+    }
+    CHECK(parse_names("f", 1).empty());
+}
+
+TEST_CASE("a_name_at_another_position_is_a_misreading") {
+    const std::string field = misreading<std::vector<Account>, std::vector<Inserted>>();
+    CHECK(field.starts_with("it, each item: balance was member 2 of "));
+    CHECK(field.ends_with("Inserted but is now member 3"));
+    CHECK(!misreading<Inserted, Account>().empty());
+    CHECK(!misreading<Account, Swapped>().empty());
+    const std::string enumerator = misreading<Stage, InsertedStage>();
+    CHECK(enumerator.starts_with("it: the enumerator paid of "));
+    CHECK(enumerator.ends_with("InsertedStage was 1 but is now 2"));
+    CHECK(!misreading<InsertedStage, Stage>().empty());
+}
+
+TEST_CASE("names_may_be_replaced_and_appended") {
+    CHECK(misreading<Account, RenamedAndAppended>().empty());
+    CHECK(misreading<RenamedAndAppended, Account>().empty());
+    CHECK(misreading<Account, Converted>().empty());
+    CHECK(misreading<Converted, Account>().empty());
+    CHECK(misreading<Stage, FilledStage>().empty());
+    CHECK(misreading<Stage, int>().empty());
+}
+
+TEST_CASE("a_shape_without_names_fits_any_names") {
+    const Shape named = ShapeBuilder::shape_of<std::pair<Account, Stage>>();
+    const Shape of_last_release = from_bytes<Shape>(to_bytes(without_names(named))).value();
+    const Shape other = ShapeBuilder::shape_of<std::pair<Swapped, InsertedStage>>();
+    CHECK(!ShapeChange::find_misreading(of_last_release, other, ""));
+    CHECK(!ShapeChange::find_misreading(other, of_last_release, ""));
+    CHECK(from_bytes<std::vector<UnnamedPart>>(to_bytes(named)).value().size() == named.size());
+}
+
+TEST_CASE("a_moved_name_counts_in_commands_and_snapshots_of_other_replicas") {
+    using Old = std::variant<int, Account>;
+    const LossCheck check(ShapeBuilder::type_of<Old>(),
+                          ShapeBuilder::type_of<std::variant<int, Inserted>>());
+    CHECK(check.find_loss(to_bytes(Old(Account{1, 500}))).has_value());
+    CHECK(!check.find_loss(to_bytes(Old(1))));
+}
+
+TEST_CASE("a_moved_name_in_an_answer_counts_only_if_signatures_miss_it") {
+    CHECK(has_hidden_move<std::optional<Stage>, std::vector<InsertedStage>>());
+    CHECK(has_hidden_move<std::variant<Account>, std::variant<Swapped, int>>());
+    CHECK(has_hidden_move<Account, Inserted>(true));
+    CHECK(!has_hidden_move<Account, Inserted>());
+    CHECK(!has_hidden_move<Inserted, Account>(true));
+    CHECK(!has_hidden_move<Account, RenamedAndAppended>(true));
+    CHECK(!has_hidden_move<std::variant<Account, Swapped>, std::variant<Swapped, Account>>());
+    CHECK(!has_hidden_move<Account, Stage>());
+}
