@@ -88,4 +88,23 @@ TEST_CASE("restore_repeated") {
     CHECK(ask(cluster, 0, {"STRLEN", "kept"}).is(":500000"));
 }
 
+TEST_CASE("recovered_beside_old_cluster") {
+    Cluster cluster({});
+    cluster.allow_elections();
+    REQUIRE(write(cluster, {"SET", "kept", "old"}).is("+OK"));
+    REQUIRE(ask(cluster, 0, {"GET", "kept"}).is("$old"));
+    cluster.process(0).kill_now();
+    check_offline(cluster, {"--alone"}, 0, "is now a new cluster");
+    REQUIRE(write(cluster, {"SET", "kept", "new"}).is("+OK"));
+
+    cluster.start_again(0);
+    REQUIRE_MESSAGE(log_says(cluster, 0, "recovered is still running"), cluster.logs());
+    const Reply reply = Client(cluster.client_address(0)).call({"GET", "kept"});
+    CHECK_MESSAGE(was_refused(reply), reply.show());
+
+    for (std::size_t i : {1u, 2u}) cluster.process(i).kill_now();
+    REQUIRE_MESSAGE(log_says(cluster, 0, "no longer heard"), cluster.logs());
+    CHECK(ask(cluster, 0, {"GET", "kept"}).is("$old"));
+}
+
 }  // namespace kv_tests
