@@ -4,6 +4,7 @@
 Usage: service_starter.py BUILD, which is a CMake build with the node's libraries. See tests/build/prebuilt.
 """
 import concurrent.futures
+import contextlib
 import http.client
 import http.server
 import importlib
@@ -163,15 +164,23 @@ def an_unfinished_job_returns(_):
     assert (error.status, error.kind, error.reason) == (404, "rejected", "NotTaken")
 
 
+class FakeServer(http.server.BaseHTTPRequestHandler):
+    def reply(self, status, body):
+        self.send_response(status)
+        self.end_headers()
+        self.wfile.write(body)
+
+    @classmethod
+    def start(cls, host):
+        server = http.server.ThreadingHTTPServer((host, 8000), cls)
+        beside(server.serve_forever)
+        return server
+
+
 def the_client_works_behind_a_proxy():
     script, paths = [], []
 
-    class Proxy(http.server.BaseHTTPRequestHandler):
-        def reply(self, status, body):
-            self.send_response(status)
-            self.end_headers()
-            self.wfile.write(body)
-
+    class Proxy(FakeServer):
         def do_GET(self):
             self.reply(200, json.dumps([f"http://{NETWORK}.7:8001"]).encode())
 
@@ -180,7 +189,7 @@ def the_client_works_behind_a_proxy():
             paths.append(self.path)
             self.reply(*script.pop(0)) if script else self.rfile.read()
 
-    beside(http.server.ThreadingHTTPServer((f"{NETWORK}.7", 8000), Proxy).serve_forever)
+    Proxy.start(f"{NETWORK}.7")
     urls = [f"http://{NETWORK}.7:8000/api"]
     client = new_client(urls)
     script += [(502, b'{"message": "no upstream"}'), (504, b"<html>"), (201, b"7"), (413, b"<html>"), (502, b""), (403, b"[]")]
@@ -190,6 +199,53 @@ def the_client_works_behind_a_proxy():
     assert error_of(client.command, "/add").kind == "unknown"
     assert paths == ["/api/add"] * 6 and client._urls == urls
     assert error_of(new_client(urls, timeout=2).command, "/add").kind == "unknown"
+
+
+def the_client_works_after_an_interrupted_call():
+    class Replica(FakeServer):
+        def do_GET(self):
+            self.reply(200, b"[]")
+
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            if self.path == "/lost":
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+                self.rfile.read()
+            elif self.headers["Sequence-Number"] == "1":
+                self.reply(200, b"7")
+            else:
+                self.reply(409, b'{"error": "", "kind": "unknown", "reason": "forgotten_client"}')
+
+    Replica.start(f"{NETWORK}.10")
+    signal.signal(signal.SIGUSR1, signal.default_int_handler)
+    client = new_client([f"http://{NETWORK}.10:8000"])
+    with contextlib.suppress(KeyboardInterrupt):
+        client.command("/lost")
+        raise AssertionError("the call was not interrupted")
+    assert client.command("/add") == 7
+
+
+def threads_of_one_client_share_the_replicas_that_it_discovers():
+    urls, both_have_arrived = [f"http://{NETWORK}.11:8000"], threading.Barrier(2)
+
+    class Replica(FakeServer):
+        def do_GET(self):
+            if self.path == "/together":
+                both_have_arrived.wait(TIMEOUT)
+            self.reply(200, json.dumps(urls).encode())
+
+    def read_in_two_threads():
+        with concurrent.futures.ThreadPoolExecutor(2) as threads:
+            assert list(threads.map(client.read, ["/together"] * 2)) == [urls] * 2
+
+    old, client = Replica.start(f"{NETWORK}.11"), new_client(urls)
+    read_in_two_threads()
+    Replica.start(f"{NETWORK}.12")
+    urls.append(f"http://{NETWORK}.12:8000")
+    client.read("/alone")
+    old.shutdown()
+    old.server_close()
+    read_in_two_threads()
 
 
 def answers_a_retry_as_the_first_time(_):
@@ -253,7 +309,8 @@ def main():
         sys.path.insert(0, os.getcwd())
         pathlib.Path("token").write_text(TOKEN + "\n")
         checks = [builds_and_passes_its_tests, its_test_notices_a_new_required_field, one_command_starts_three_replicas,
-                  runs_as_a_pod_with_tls, the_client_works_behind_a_proxy]
+                  runs_as_a_pod_with_tls, the_client_works_behind_a_proxy, the_client_works_after_an_interrupted_call,
+                  threads_of_one_client_share_the_replicas_that_it_discovers]
         on_hosts = [serves_through_kills_and_a_replacement, an_unfinished_job_returns, answers_a_retry_as_the_first_time,
                     forked_clients_get_their_own_answers, threads_of_one_client_get_their_own_answers]
         for check in checks:
