@@ -122,6 +122,22 @@ TEST_CASE("command_digest_compares_fingerprints") {
     CHECK(CommandDigest::match(CommandDigest::of(Custom{}), of(Custom{}, "a")));
 }
 
+TEST_CASE("command_digest_counts_repeated_items_of_a_multiset") {
+    CHECK(!match(std::multiset{1, 1}, std::multiset{2, 2}));
+}
+
+TEST_CASE("command_digest_lets_fingerprints_decide_if_either_command_has_a_custom_part") {
+    const auto differ = [](const auto& a, const auto& b) {
+        return !CommandDigest::match(CommandDigest::of(a, "a"), CommandDigest::of(b, "b"));
+    };
+    CHECK(differ(std::pair(Custom{"1"}, 1), std::pair(Custom{"2"}, 1)));
+    struct WithCard {
+        Custom card;
+    };
+    CHECK(differ(Ping{}, WithCard{{"1"}}));
+    CHECK(differ(WithCard{{"1"}}, Ping{}));
+}
+
 TEST_CASE("command_digest_never_changes") {
     CHECK(CommandDigest::of(Command(order)) == 2434221892383539201u);
     CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 3638794094291342055u);

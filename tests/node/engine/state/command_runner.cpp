@@ -122,6 +122,23 @@ TEST_CASE("runner_takes_a_command_without_a_digest_for_any_command") {
     CHECK(replica.answers.at(1).bytes == "b");
 }
 
+TEST_CASE("runner_compares_a_retry_with_the_last_command_of_its_client") {
+    Running replica;
+    const auto numbered = [](const std::string& command, std::uint64_t sequence) {
+        return ScriptedCommand{command,
+                               Conditions{"client", {}, 0, sequence, CommandDigest::of(command)}};
+    };
+    replica.submit({numbered("a", 1), numbered("b", 2)});
+    CHECK(replica.submit({numbered("b", 2), numbered("a", 2)}) == "");
+    CHECK(replica.answers.at(0).bytes == "b");
+    CHECK(replica.answers.at(1).refusal == Answer::key_reused);
+
+    // The client's next command reaches version 0.7.0 first, and its retry reaches this version.
+    replica.submit({{"c", Conditions{"client", {}, 0, 3}}});
+    CHECK(replica.submit({numbered("c", 3)}) == "");
+    CHECK(replica.answers.at(0).bytes == "c");
+}
+
 TEST_CASE("runner_leaves_the_key_of_a_refused_command_unused") {
     Running replica;
     CHECK(replica.submit({{"a", Conditions{"key", NodeLeadership{{9}, replica.cluster}}},
