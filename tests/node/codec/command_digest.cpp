@@ -138,9 +138,24 @@ TEST_CASE("command_digest_lets_fingerprints_decide_if_either_command_has_a_custo
     CHECK(differ(WithCard{{"1"}}, Ping{}));
 }
 
+// With Digest::add_bytes, about one in 2,000 of these pairs had equal digests.
+TEST_CASE("strings_that_differ_in_two_digits_have_different_digests") {
+    for (std::uint64_t number = 0; number < 2000; ++number) {
+        std::string text = std::to_string(3'438'944'854'490'070 + number * 1'000'000'007);
+        std::set<std::uint64_t> commands, fingerprints;
+        for (text[7] = '0'; text[7] <= '9'; ++text[7])
+            for (text[11] = '0'; text[11] <= '9'; ++text[11]) {
+                commands.insert(CommandDigest::of(text));
+                fingerprints.insert(CommandDigest::of(0, text));
+            }
+        REQUIRE(commands.size() == 100);
+        REQUIRE(fingerprints.size() == 100);
+    }
+}
+
 TEST_CASE("command_digest_never_changes") {
-    CHECK(CommandDigest::of(Command(order)) == 2434221892383539201u);
-    CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 3638794094291342055u);
+    CHECK(CommandDigest::of(Command(order)) == 6876761988341432321u);
+    CHECK(CommandDigest::of(std::tuple(0.5, Custom{}), "request") == 3638794095580065191u);
 }
 
 }  // namespace command_digest_tests

@@ -21,8 +21,8 @@ class CommandDigest {
         CommandDigest walk;
         std::uint64_t digest = walk.of_item(command, 0) & command_bits;
         if (fingerprint)
-            digest |=
-                (Digest().add_bytes(*fingerprint).value() & fingerprint_bits) | has_fingerprint;
+            digest |= (Digest().add_mixed_bytes(*fingerprint).value() & fingerprint_bits) |
+                      has_fingerprint;
         return digest | (walk.is_partial_ ? is_partial : 0) | is_known;
     }
 
@@ -56,9 +56,11 @@ class CommandDigest {
     std::uint64_t of_value(const T& value, [[maybe_unused]] const T& initial,
                            [[maybe_unused]] int depth) {
         Digest digest;
-        if constexpr (WrittenAsIs<T> || codec::EncodesItself<T> || codec::Scalar<T> ||
-                      codec::is_a<T, std::chrono::duration> ||
-                      codec::is_a<T, std::chrono::time_point>) {
+        if constexpr (WrittenAsIs<T>) {
+            digest.add_mixed_bytes(value);
+        } else if constexpr (codec::EncodesItself<T> || codec::Scalar<T> ||
+                             codec::is_a<T, std::chrono::duration> ||
+                             codec::is_a<T, std::chrono::time_point>) {
             is_partial_ |= digest.add(value).is_partial;
         } else if constexpr (codec::is_a<T, std::optional>) {
             if (value) digest.add_number(of_item(*value, depth));

@@ -50,6 +50,18 @@ class Digest {
         return add_number(little_endian(bytes.data(), bytes.size()));
     }
 
+    /// In add_bytes, a change in the last byte of a word can cancel a change in the next word. This
+    /// slower form has no such pairs, for digests whose collision would give a wrong result.
+    Digest& add_mixed_bytes(std::string_view bytes) {
+        add_number(bytes.size());
+        while (!bytes.empty()) {
+            const std::size_t count = std::min(bytes.size(), word_size);
+            add_number(Digest().add_number(little_endian(bytes.data(), count)).value());
+            bytes.remove_prefix(count);
+        }
+        return *this;
+    }
+
     template <class T>
     Digest& add(const T& value, [[maybe_unused]] int depth = 0) {
         [[maybe_unused]] const auto add_all = [&](const auto&... part) {

@@ -12,12 +12,12 @@ inline void add_json(Digest& digest, const json& value) {
     if (value.is_object()) {
         digest.add('{').add(value.size());
         for (const auto& [name, member] : value.get_ref<const json::object_t&>())
-            add_json(digest.add(name), member);
+            add_json(digest.add_mixed_bytes(name), member);
     } else if (value.is_array()) {
         digest.add('[').add(value.size());
         for (const json& item : value) add_json(digest, item);
     } else if (value.is_string()) {
-        digest.add('"').add(value.get_ref<const std::string&>());
+        digest.add('"').add_mixed_bytes(value.get_ref<const std::string&>());
     } else if (value.is_binary()) {  // A parameter of the URL.
         digest.add('?').add(static_cast<const json::binary_t::container_type&>(value.get_binary()));
     } else if (value.is_number_float()) {
@@ -33,7 +33,9 @@ inline void add_json(Digest& digest, const json& value) {
 inline std::string fingerprint_of(const std::string& method, const Target& target,
                                   const json& arguments) {
     Digest digest;
-    add_json(digest.add(method).add(target.segments), arguments);
+    digest.add(method).add(target.segments.size());
+    for (const auto& segment : target.segments) digest.add_mixed_bytes(segment);
+    add_json(digest, arguments);
     return to_bytes(digest.value());
 }
 
