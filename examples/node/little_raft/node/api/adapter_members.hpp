@@ -36,7 +36,7 @@ concept DeclaresLocalMembers =
     std::same_as<decltype(&M::node_members_are_local), const bool*> && M::node_members_are_local;
 
 template <class M>
-constexpr void check_adapter_members() {
+constexpr auto check_adapter_members() {
     if constexpr (IsOnAdapter<M>)
         static_assert(
             !adds_data_members<M>() || DeclaresLocalMembers<M>,

@@ -84,7 +84,7 @@ template <class M>
 concept HasTimers = NamesContextInTimer<M> ||(TakesContext<M>&& HasTimerMember<M>);
 
 template <class M>
-constexpr void check_timer_members() {
+constexpr auto check_timer_members() {
     static_assert(
         requires(M & m, const NodeApplyContext& context) {
             { m.on_timer(context) } -> std::same_as<void>;
@@ -183,8 +183,9 @@ concept HasStreamMembers = requires(M& m, std::ostream& out, std::istream& in) {
     m.load({in});
 };
 
+/// The deduced return type makes the compiler report these errors before those of the caller.
 template <class M>
-constexpr void check_database_members() {
+constexpr auto check_database_members() {
     using Path = const std::filesystem::path&;
     static_assert(TakesContext<M>,
                   "little_raft: an on-disk state machine needs apply(const Command&, const "
