@@ -537,6 +537,17 @@ TEST_CASE("loop_keeps_a_hold_until_the_version_has_risen_above_it") {
         CHECK(cluster[1].status().node_version == 2);
         CHECK(version_after_restart(1, 3) == 3);
     }
+    SUBCASE("a release ends it even if there is nothing to raise") {
+        version_after_restart(2, 1);
+        version_after_restart(1, 1);
+        std::uint64_t asked = 1;
+        SUBCASE("on another replica") {}
+        SUBCASE("on the replica that holds") { asked = 2; }
+        CHECK(cluster.finish(asked, {Call::release_version}).kind == "done");
+        cluster.run_for(1s);
+        version_after_restart(2, 2);
+        CHECK(version_after_restart(1, 2) == 2);
+    }
     SUBCASE("a higher hold replaces it, and an outdated option does not") {
         cluster[2].options.hold_version = 2;
         version_after_restart(2, 3);

@@ -54,6 +54,16 @@ TEST_CASE("ballots_need_two_members_and_a_majority_of_the_voters") {
     for (const std::uint64_t id : {2U, 3U, 4U}) CHECK(!beside_learners.hear(id, 8));
 }
 
+TEST_CASE("ballots_stay_won_when_the_winners_are_removed") {
+    Balloting site({{voter(1), voter(2), voter(3), voter(4), voter(5)}});
+    for (const std::uint64_t id : {2U, 3U}) CHECK(!site.hear(id, 8));
+    for (const std::uint64_t id : {4U, 5U}) CHECK(!site.hear(id, 7));
+    site.view.establish({three_voters});
+    CHECK(!site.hear(2, 8));
+    CHECK(!site.hear(2, 8, {{5}, {6}}));
+    CHECK(site.hear(3, 8, {{5}, {6}}));
+}
+
 TEST_CASE("ballots_ask_for_missing_votes_ever_more_rarely") {
     Balloting site;
     site.hear(2, 7);

@@ -62,7 +62,7 @@ struct AnswerReply {
 
 /// An operator has asked the sender to raise the version in force, in spite of holds.
 struct VersionRelease {
-    std::uint64_t version = 0;
+    std::uint64_t version = 0;  ///< 0: there is nothing to raise, so the stored holds just end.
 };
 
 /// The sender's Service::shape.

@@ -126,6 +126,9 @@ class ReplicaFile {
     std::uint64_t held_version() const {
         return origin_.hold_version >= origin_.node_version ? origin_.hold_version : 0;
     }
+    void end_hold() {
+        if (std::exchange(origin_.hold_version, 0) != 0) save();
+    }
 
     /// See Origin::empty_database_version.
     std::uint64_t empty_database_version() const { return origin_.empty_database_version; }

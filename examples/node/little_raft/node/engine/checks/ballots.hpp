@@ -56,8 +56,10 @@ class Ballots {
     void advance(Time now, const auto& view) {
         for (Ballot& ballot : open_) {
             if (ballot.scope.last <= acquitted_at_) continue;
-            if (!verdict_) verdict_ = find_verdict(ballot, view);
-            if (can_acquit(ballot.scope, ballot.is_partial) && is_in_majority(ballot, view)) {
+            const bool has_majority = is_in_majority(ballot, view);
+            ballot.is_won = ballot.is_won || has_majority;
+            if (!verdict_ && !ballot.is_won) verdict_ = find_verdict(ballot, view);
+            if (has_majority && can_acquit(ballot.scope, ballot.is_partial)) {
                 verdict_.reset();
                 acquitted_at_ = ballot.scope.last;
             }
@@ -81,6 +83,8 @@ class Ballots {
         std::map<ReplicaId, Vote> votes = {};
         Time ask_at = {};
         Duration pause = first_pause;
+        /// Safety: the losers' old votes must not prevail when members are removed later.
+        bool is_won = false;
 
         bool has_vote(ReplicaId id, std::uint64_t digest) const {
             const auto vote = votes.find(id);

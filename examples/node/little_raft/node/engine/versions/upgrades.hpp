@@ -24,7 +24,7 @@ class Upgrades {
 
     /// The arguments outlive this object. `publish` is called whenever the versions change.
     Upgrades(const EngineContext<Env>& context, ProposalQueue& proposals, PeerInfo& peers,
-             const Storage& storage, Publish publish)
+             Storage& storage, Publish publish)
         : context_(context),
           proposals_(proposals),
           peers_(peers),
@@ -45,6 +45,7 @@ class Upgrades {
         const auto* release = std::get_if<VersionRelease>(&message);
         if (program) registrar_.on(from, std::move(*program));
         if (release) released_ = std::max(released_, release->version);
+        if (release && release->version == 0) storage_.end_hold();
         return program || release;
     }
 
@@ -74,6 +75,14 @@ class Upgrades {
     /// An option that the version has passed still holds back the next version.
     std::uint64_t hold() const {
         return std::max(context_.options.hold_version.value_or(0), storage_.held_version());
+    }
+
+    /// A member that misses the message keeps its hold, which the status then still shows.
+    void end_holds() {
+        storage_.end_hold();
+        for (const NodeMemberVersion& member : published_->member_versions())
+            if (member.id != status_.id && member.hold_version)
+                context_.send(member.id, VersionRelease{});
     }
 
     void publish(const VersionSurvey& survey) {
@@ -121,7 +130,7 @@ class Upgrades {
     const EngineContext<Env>& context_;
     ProposalQueue& proposals_;
     PeerInfo& peers_;
-    const Storage& storage_;
+    Storage& storage_;
     Publish publish_;
     const Status& status_ = context_.status;
     const ClusterState& cluster_ = context_.keeper.state().cluster;
@@ -129,7 +138,7 @@ class Upgrades {
     ProgramVersions own_ = service_.versions(hold());
 
     Registrar<Env> registrar_{context_, proposals_, {own_, service_.shape}};
-    VersionReleases<Env> releases_{context_};
+    VersionReleases<Env> releases_{context_, std::bind_front(&Upgrades::end_holds, this)};
     std::uint64_t released_ = 0;  // The highest version released since the last advance().
     Time ask_at_ = {};
 

@@ -15,8 +15,9 @@ class VersionReleases {
     static constexpr auto released = VersionSurvey::Holds::are_released;
 
  public:
-    /// The context outlives this.
-    explicit VersionReleases(const EngineContext<Env>& context) : context_(context) {}
+    /// The context outlives this. `end_holds` is called if a release finds nothing to raise.
+    VersionReleases(const EngineContext<Env>& context, std::function<void()> end_holds)
+        : context_(context), end_holds_(std::move(end_holds)) {}
 
     bool is_idle() const { return releases_.empty(); }
     void add(Call call) { releases_.push_back({std::move(call)}); }
@@ -58,6 +59,8 @@ class VersionReleases {
         release.obstacles = survey.describe_obstacles(released);
         if (release.version == 0 && survey.agreed(released) > in_force)
             release.version = survey.agreed(released);
+        if (release.version == 0 && in_force >= survey.latest() && !release.call.has_ended())
+            end_holds_();
         if (in_force >= (release.version > 0 ? release.version : survey.latest()))
             release.call.succeed();
         else if (release.version == 0 && survey.is_held_by_connected(released))
@@ -67,6 +70,7 @@ class VersionReleases {
     }
 
     const EngineContext<Env>& context_;
+    std::function<void()> end_holds_;
     std::vector<Release> releases_;
 };
 
