@@ -163,6 +163,48 @@ TEST_CASE("outvoted_replica_counts_in_no_majority") {
     CHECK(cluster.outvoted() == "3");
 }
 
+TEST_CASE("outvoted_leader_sends_no_snapshot_and_yields_once_a_correct_replica_returns") {
+    Charging cluster;
+    cluster.for_each([](LoopSite& site) { site.options.snapshot_every = 2; });
+    cluster.begin();
+    cluster.fees[3] = "!";
+    cluster.write(1);
+    REQUIRE(cluster.outvoted() == "3");
+    cluster.kill(2);
+    for (int i = 0; i < 5; ++i) cluster.write(1);
+    cluster.run_for(1s);
+    REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+    cluster.kill(1);
+    for (const std::uint64_t id : {3U, 2U}) cluster.start(id);
+    cluster.run_for(20s);
+    CHECK(cluster[2].text.find('!') == std::string::npos);
+    cluster.start(1);
+    cluster.run_for(20s);
+    CHECK(cluster.finish(2, {Call::submit, "z"}, 5s).is("done", "xxxxxxz"));
+    CHECK(cluster.outvoted() == "3");
+}
+
+TEST_CASE("outvoted_replica_shares_no_stored_answers") {
+    Charging cluster;
+    cluster.begin();
+    BareReplica other(cluster);
+    cluster.wait_until([&] { return other.is_connected(); });
+    REQUIRE(cluster.finish(1, {Call::add, {}, learner(9)}, 5s).kind == "done");
+    const auto is_answered = [&] {
+        other.heard.clear();
+        other.send(AnswerRequest{1});
+        cluster.run_for(1s);
+        return std::any_of(other.heard.begin(), other.heard.end(), [](const PeerMessage& message) {
+            return std::holds_alternative<AnswerReply>(message);
+        });
+    };
+    CHECK(is_answered());
+    cluster.fees[1] = "!";
+    cluster.write(2);
+    REQUIRE(cluster.outvoted() == "1");
+    CHECK(!is_answered());
+}
+
 TEST_CASE("recovered_replica_serves_only_while_its_old_cluster_has_no_leader") {
     Charging cluster;
     cluster.begin();
