@@ -102,6 +102,12 @@ struct Triple {
 struct Single {
     int first = 0;
 };
+struct Inserted {
+    int first = 0, between = 0, second = 0;
+};
+struct Swapped {
+    int second = 0, first = 0;
+};
 struct UnsignedSingle {
     unsigned first = 0;
 };
@@ -165,6 +171,24 @@ TEST_CASE("stored_types_of_commands_stay_for_a_database_that_is_ahead_of_its_log
         site.start(shape_with(narrow));
         CHECK(site.history.commands.empty() != has_database);
     }
+}
+
+TEST_CASE("stored_types_refuse_a_moved_field_of_a_result_once_results_are_stored") {
+    Directory site;
+    const auto start = [&](const DescribedType& answer, bool grows_at_end = false) {
+        return site.start(to_bytes(MachineShape{.command = narrow.shape,
+                                                .state = narrow.shape,
+                                                .answer = answer,
+                                                .answers_grow_at_end = grows_at_end}));
+    };
+    CHECK(start(described<Swapped>()) == "");
+    site.append();
+    CHECK(start(described<Pair>()) == "");
+    SUBCASE("in a snapshot") { site.save_snapshot(); }
+    SUBCASE("in a database") { SimulatedDisk::make_directories("/data/state"); }
+    CHECK(contains(start(described<Swapped>()), "stored for retries: first was member 1"));
+    CHECK(contains(start(described<Inserted>(), true), "stored for retries: second was member 2"));
+    CHECK(start(described<Triple>(), true) == "");
 }
 
 TEST_CASE("stored_types_accept_a_change_only_for_the_data_so_far") {
