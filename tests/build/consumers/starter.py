@@ -42,8 +42,9 @@ def publish(folder):
 
 def enter_copy(starter, home, compiler):
     """Makes a copy of the starter the working directory, and sets the variables with which it builds."""
+    of_doctest = "-Wno-c2y-extensions -Wno-cpp"  # Clang warns of Debian's doctest.
     os.environ.update(LITTLE_RAFT=publish(home / "little_raft"), CMAKE_GENERATOR="Ninja", CXX=compiler,
-                      CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror",
+                      CXXFLAGS="-Wall -Wextra -Wpedantic -Wconversion -Wshadow -Werror " + of_doctest,
                       CCACHE_BASEDIR=str(home))  # The paths within it are the same in each run.
     os.chdir(shutil.copytree(starter, home / "project"))
 
