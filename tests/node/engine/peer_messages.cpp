@@ -18,9 +18,9 @@ TEST_CASE("peer_messages_keep_their_bytes") {
         {AdminRequest{1, Call::remove, {}}, "01c40a0103c406c40100c40000"},
         {AdminRequest{1, Call::transfer, {}}, "01c40a0104c406c40100c40000"},
         {AdminReply{1, {Outcome::try_again, "w", "o"}}, "02c40a01c40702c40177c4016f"},
-        {AnswerReport{1, {2}, {3}, 4, 5}, "03c40901c40102c401030405"},
-        {StateReport{1, {2}, StateDigest{3, true}, "w", true, 4},
-         "04c40e01c4010201c4020301c401770104"},
+        {AnswerReport{1, {2}, {3}, 4, 5, true, false}, "03c40b01c40102c4010304050100"},
+        {StateReport{1, {2}, StateDigest{3, true}, "w", true, 4, true},
+         "04c40f01c4010201c4020301c40177010401"},
         {SaveNotice{1}, "05c40101"},
         {MissedEntries{{1}}, "06c403c40101"},
         {AnswerRequest{1, {use}}, "07c4090101c4050ac4016b00"},
@@ -32,6 +32,16 @@ TEST_CASE("peer_messages_keep_their_bytes") {
         {LagReport{1ns, 2ns}, "0cc4020204"},
         {Advertisement{"t", 1}, "0dc404c4017401"}};
     for (const auto& each : messages) CHECK(to_hex(to_bytes(each.first)) == each.second);
+}
+
+TEST_CASE("reports_of_version_0_7_0_ask_for_no_reply_and_count_as_votes") {
+    const auto read = [](std::string_view bytes) { return from_bytes<PeerMessage>(bytes).value(); };
+    const auto answers =
+        std::get<AnswerReport>(read("\x03\xc4\x09\x01\xc4\x01\x02\xc4\x01\x03\x04\x05"));
+    CHECK((answers.answer_type == 5 && !answers.wants_reply && !answers.is_outvoted));
+    const auto state = std::get<StateReport>(
+        read("\x04\xc4\x0e\x01\xc4\x01\x02\x01\xc4\x02\x03\x01\xc4\x01w\x01\x04"));
+    CHECK((state.state_type == 4 && !state.is_outvoted));
 }
 
 TEST_CASE("peer_messages_of_version_0_3_have_answers_without_a_signature") {
