@@ -102,7 +102,7 @@ class NodeService {
         route.options = options;
         route.submit = [this](const web::json& given, std::string_view caller,
                               const NodeSubmitOptions& how, web::OnReply done) {
-            submit(web::arguments_as<Command>(given, caller), caller, how, std::move(done));
+            submit(web::arguments_as<Command>(given, caller), how, std::move(done));
         };
         front_.add(std::move(route));
     }
@@ -148,10 +148,9 @@ class NodeService {
  private:
     static bool always(const M&) { return true; }
 
-    void submit(const typename M::Command& held, std::string_view caller,
-                const NodeSubmitOptions& how, node::detail::web::OnReply done) {
+    void submit(const typename M::Command& held, const NodeSubmitOptions& how,
+                node::detail::web::OnReply done) {
         node::detail::web::require_enumerators(held);
-        node::detail::web::require_caller(held, caller);
         auto on_result =
             [done = std::move(done)](NodeResult<typename Node<M>::Answer> result) mutable {
                 done(node::detail::web::reply_to_command(std::move(result)));

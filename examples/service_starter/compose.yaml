@@ -8,9 +8,11 @@ x-replica: &replica
   build: *build
   # Remove --token-file if your service identifies its callers by their own bearer tokens. If you set a mem_limit, allow twice
   # the memory that a replica uses between snapshots, because it forks to save one.
+  # The ports below are published only on loopback. Before you publish them further, replace --allow-plain-http with
+  # --https-cert and --https-key.
   entrypoint: >-
     jobs --dir /data/replica --auto-join jobs1:7000,jobs2:7000,jobs3:7000 --secret-file /run/secrets/secret
-    --host 0.0.0.0 --token-file /run/secrets/token --http 0.0.0.0:8080
+    --host 0.0.0.0 --allow-plain-http --token-file /run/secrets/token --http 0.0.0.0:8080
   secrets: [secret, token]
   healthcheck: {test: [CMD, jobs, --dir, /data/replica, --admin, status], interval: 5s, start_period: 10m}
   init: true

@@ -44,6 +44,7 @@ struct Front::Parts {
         access.emplace(Access::Rules{.tokens = settings.read_tokens(),
                                      .find_caller = std::move(find_caller),
                                      .allowed_origins = settings.allowed_origins(),
+                                     .allowed_hosts = settings.allowed_hosts(),
                                      .advertised_url = options.advertise});
         const ClientTlsOptions files{settings.certificate, settings.key, {}};
         certificates.emplace(CertificateWatcher::Options{
@@ -61,11 +62,16 @@ struct Front::Parts {
     }
 
     int serve(const NodeCalls& node) {
-        for (const Route& route : routes)
-            require(access->has_callers() || !takes_caller(route),
+        for (const Route& route : routes) {
+            require(route.type_hiding_caller.empty(),
+                    "the route '" + route.pattern + "' cannot fill in a caller field within " +
+                        route.type_hiding_caller +
+                        "; list every field on the path to it with LITTLE_RAFT_JSON");
+            require(access->has_callers() || !route.takes_caller,
                     "the route '" + route.pattern +
                         "' takes a caller, so the NodeService constructor needs a function that "
                         "identifies callers");
+        }
         dispatcher.emplace(io, node, routes, options, metrics.memory);
         metrics.add_routes(dispatcher->router());
         if (tls) certificates->start(io.get_executor(), *tls);
@@ -77,10 +83,7 @@ struct Front::Parts {
                                      .tls = tls,
                                      .failures = FailureLog(log)},
                        *certificates, log);
-        std::thread thread = start_thread("raft service", [this] {
-            on_doubtful_enum = std::bind_front(&FailureLog::warn_once, FailureLog(log));
-            io.run();
-        });
+        std::thread thread = start_thread("raft service", [this] { io.run(); });
         log.info("clients are served at {}",
                  settings.url(Address{settings.host, settings.port}.text()));
         const int status = node.wait();

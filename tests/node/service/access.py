@@ -3,7 +3,7 @@ import os
 import pathlib
 import subprocess
 
-from harness import TIMEOUT, wait_until
+from harness import TIMEOUT
 from served import PROGRAM, REPLICAS, Link, ask, main, message, restart, start, start_three, stop_all
 
 PAGE = "Origin: https://app.test"
@@ -36,8 +36,13 @@ def test_no_client_sets_the_caller():
                        ('GET /batch?items=[{"Signature":{"user":"bob"}}]', "")]:
         status, failure = ask(line, body, bearer("ann"))
         assert status == 400 and "/user holds the caller" in failure["error"]
-    assert ask("POST /letter", '"bob"', bearer("ann"))[0] == 500
-    wait_until(lambda: "Signature receives the caller only" in pathlib.Path("ledger.log").read_text(), "the log has the cause")
+
+
+def test_route_that_would_miss_the_caller_is_refused():
+    os.environ["LEDGER_CALLERS"] = "1"
+    for kind in ("command", "read", "watch"):
+        status, text = failed_start("--hidden-caller", kind)
+        assert status == 1 and "'/letter' cannot fill in a caller field within Letter" in text, kind
 
 
 def test_credentials_stay_secret():
@@ -130,6 +135,45 @@ def test_allowed_origins():
             for method in ("OPTIONS", "POST"):
                 assert seen_by_page(f"{method} /accounts/ann?amount=1", f"Origin: {other}") == (from_elsewhere, None)
         stop_all()
+
+
+def test_credentials_need_tls_beyond_loopback():
+    def refusal(*flags):
+        """The token's file is missing, so that a start which passes the check ends before it listens."""
+        return failed_start("--token-file", "missing", *flags)[1]
+
+    PROGRAM[PROGRAM.index("--host") + 1] = "0.0.0.0"
+    assert "--allow-plain-http" in refusal()
+    for flags in (["--allow-plain-http"], ["--https-cert", "tls.crt", "--https-key", "tls.key"]):
+        assert "missing" in refusal(*flags)
+    assert "needs --token-file" in failed_start("--allow-plain-http")[1]
+    os.environ["LEDGER_CALLERS"] = "1"
+    status, text = failed_start()
+    assert status == 2 and "--allow-plain-http" in text and not os.path.exists("data")
+
+
+def test_other_hosts_need_credentials():
+    def ask_for(host, line, *fields):
+        return Link(message(line, "", *fields).replace("Host: localhost", f"Host: {host}")).outcome()
+
+    for wrong in ("*.test", "https://a.test", "a.test:8000", "a.test,"):
+        status, text = failed_start("--allow-host", wrong)
+        assert status == 2 and "expects names" in text, wrong
+    start("--allow-host", "a.test,b.test", "--allow-origin", "https://app.test:8443", "--advertise", "http://own.test:1/api")
+    for host in ("LocalHost:8000", "127.0.0.1", "192.0.2.1:80", "[::1]", "[::1]:8000", "A.test:1", "b.test", "app.test", "own.test"):
+        assert ask_for(host, "GET /note")[0] == 200, host
+    for host in ("other.test:8000", "localhost.other.test", "127.0.0.1.other.test", "x.a.test"):
+        for line in ("GET /note", "GET /replicas", "POST /accounts/ann?amount=1"):
+            status, failure = ask_for(host, line, f"Origin: http://{host}", "X-Forwarded-Host: localhost")
+            assert status == 403 and "--allow-host" in failure["error"], host
+    assert ask("GET /accounts/ann") == (200, 0)
+    stop_all()
+    start("--token-file", token_file("ann"))
+    assert ask_for("other.test", "GET /note", bearer("ann"))[0] == 200
+    stop_all()
+    os.environ["LEDGER_CALLERS"] = "1"
+    start()
+    assert ask_for("other.test", "GET /note", bearer("ann"))[0] == 200
 
 
 def test_own_flag_wins():

@@ -45,7 +45,7 @@ def test_token():
 
 def test_own_pages_need_no_token():
     start("--advertise", "https://public.test")
-    for origin, status in [("http://ledger", 200), ("https://public.test", 200), ("http://other.test", 403)]:
+    for origin, status in [("http://localhost", 200), ("https://public.test", 200), ("http://other.test", 403)]:
         assert ask("POST /accounts/ann?amount=1", "", f"Origin: {origin}")[0] == status
     assert ask("GET /accounts/ann") == (200, 2)
 

@@ -36,12 +36,21 @@ def test_results_that_cannot_be_sent():
         assert status == 400 and "not an enumerator" in body["error"]
 
 
-def test_enum_without_its_own_name_is_logged_once():
+def test_enum_without_its_own_name_is_not_sent():
     start()
-    assert [ask("GET /speed") for _ in range(3)] == [(200, "1")] * 3
-    assert ask("GET /odd?kind=0")[0] == 500
-    wait_until(lambda: logged("GET /odd"), "a later line is logged")
-    assert len(logged("the value 2 of the enum Speed")) == 1
+    status, body = ask("GET /speed")
+    assert status == 500 and "the value 2 of Speed" in body["error"]
+
+
+def test_exception_of_apply_goes_only_to_the_log():
+    start()
+    for _ in range(2):  # The retry gets the stored exception.
+        status, body = ask("POST /accounts/nobody?amount=1", "", "Idempotency-Key: 1")
+        assert (status, body["kind"]) == (422, "threw")
+        assert body["error"] == "the command failed with an exception; see the replica's log"
+    wait_until(lambda: logged("POST /accounts/{account} failed: apply threw: map::at"), "the log has the text")
+    status, body = ask("POST /accounts/nobody?amount=2", "", "Idempotency-Key: 1")
+    assert (status, body["reason"]) == (422, "key_reused") and "different" in body["error"]
 
 
 def test_fault_names_no_file():

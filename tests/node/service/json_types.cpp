@@ -1,6 +1,7 @@
 // The user's types as JSON, and what a client is told about a wrong value.
 #include <doctest/doctest.h>
 
+#include <any>
 #include <span>
 
 #include "little_raft/node/service/router.hpp"
@@ -41,6 +42,18 @@ enum class Byte : std::uint8_t { no, yes, highest = 255 };
 enum class Letter : char { no, yes, minus = '-', open = '{', other = 'x' };
 enum class Wide : std::int64_t { lowest = -129, no = 0, yes, highest = 256 };
 enum class Switch : bool { no, yes };
+enum class Named { no, yes, far = 1000, unlisted };
+NLOHMANN_JSON_SERIALIZE_ENUM(Named, {{Named::no, 0}, {Named::yes, 1}, {Named::far, 1000}})
+enum class Phase { queued, retrying, done, unlisted };
+NLOHMANN_JSON_SERIALIZE_ENUM(Phase, {{Phase::queued, "pending"},
+                                     {Phase::retrying, "pending"},
+                                     {Phase::done, {{"done", true}}}})
+/// Its handwritten conversions are templates, like the macro's.
+enum class Spelled { no, yes, far = 1000 };
+void to_json(auto& to, Spelled value) { to = value == Spelled::far ? "far" : "near"; }
+void from_json(const auto& from, Spelled& value) {
+    value = from == "far" ? Spelled::far : Spelled::no;
+}
 
 template <class T>
 std::vector<int> accepted_numbers() {
@@ -143,10 +156,15 @@ TEST_CASE("json_refuses_a_number_only_for_a_list_of_choices") {
     CHECK_THROWS_WITH(web::require_enumerators(baskets), "3 is not an enumerator of Size");
 }
 
-TEST_CASE("json_knows_the_enumerators_of_8_bits_and_refuses_no_other_enumerator") {
+TEST_CASE("json_knows_the_enumerators_of_8_bits_and_those_with_names") {
     CHECK(accepted_numbers<Signed>() == std::vector{-128, -1, 0, 1, 127});
     CHECK(accepted_numbers<Byte>() == std::vector{0, 1, 255});
-    CHECK(accepted_numbers<Wide>() == std::vector{-129, 0, 1, 256});
+    CHECK(accepted_numbers<Wide>() == std::vector{0, 1});
+    CHECK(read_as<orders::Size>("1000").starts_with("the request body is not an enumerator"));
+    CHECK(read_as<Named>("1000") == "1000");
+    CHECK(read_as<Spelled>(R"("far")") == R"("far")");
+    CHECK_THROWS_AS(web::require_enumerators(Named::unlisted), std::invalid_argument);
+    CHECK_THROWS_AS(web::require_enumerators(Ranks{.given = Rank{-1000}}), std::invalid_argument);
     CHECK(read_as<std::vector<Letter>>("[0,1,45,120,123]") == "[0,1,45,120,123]");
     CHECK_FALSE(web::lacks_enumerator(Switch::yes));
 }
@@ -266,15 +284,14 @@ TEST_CASE("json_sends_the_nearest_value_that_it_can_spell") {
     CHECK(sent(sys_time<milliseconds>::max()) == "\"9999-12-31T23:59:59.807Z\"\n");
     CHECK(sent(sys_days::min()) == "\"0000-01-01T00:00:00Z\"\n");
     CHECK(sent(std::vector{std::nan(""), -HUGE_VAL}) == "[null,null]\n");
+}
 
-    std::vector<std::string> warnings;
-    web::on_doubtful_enum = [&](const std::string& warning) { warnings.push_back(warning); };
-    using orders::Speed;
-    CHECK(sent(std::vector{Speed::slow, Speed::fast, Speed::unlisted}) ==
-          "[\"1\",\"fast\",\"1\"]\n");
-    web::on_doubtful_enum = nullptr;
-    REQUIRE(warnings.size() == 1);
-    CHECK(warnings[0].starts_with("the value 2 of the enum Speed is sent as \"1\""));
+TEST_CASE("json_sends_a_shared_name_but_not_the_name_of_another_enumerator") {
+    CHECK(web::write_json(std::vector{Phase::queued, Phase::retrying, Phase::done}).dump() ==
+          R"(["pending","pending",{"done":true}])");
+    CHECK(web::write_json(Spelled::yes) == "near");
+    CHECK_THROWS_AS(web::write_json(Phase::unlisted), web::Unsendable);
+    CHECK_THROWS_AS(web::write_json(std::optional(orders::Speed::unlisted)), web::Unsendable);
 }
 
 TEST_CASE("json_in_a_url_is_taken_only_where_it_fits") {
@@ -358,6 +375,27 @@ NLOHMANN_JSON_SERIALIZE_ENUM(Light, {{Light::red, "red"}, {Light::green, "green"
 enum Task { stopped, invalid = -1 };
 NLOHMANN_JSON_SERIALIZE_ENUM(Task, {{invalid, nullptr}, {stopped, "stopped"}})
 
+struct HalfListed {
+    Me listed;
+    std::optional<std::variant<int, std::array<Me, 2>>> unlisted;
+};
+LITTLE_RAFT_JSON(HalfListed, listed)
+struct InheritsUnlisted : orders::Cash, Unlisted {
+    int page = 0;
+};
+LITTLE_RAFT_JSON(InheritsUnlisted, number, page)
+struct Thread : HalfListed {
+    std::vector<Thread> replies;
+    std::any cache;
+    web::json extra;
+};
+LITTLE_RAFT_JSON(Thread, listed, unlisted, replies, extra)
+
+template <class T>
+std::string hiding_type() {
+    return web::make_route<T, void>("/a").type_hiding_caller;
+}
+
 template <class T>
 web::Endpoint command_at(const char* path) {
     web::Route route = web::make_route<T, void>(path);
@@ -381,7 +419,7 @@ TEST_CASE("marked_fields_take_the_caller_and_the_body") {
           "the field /owner holds the caller's identity, which clients cannot set");
 }
 
-TEST_CASE("a_nested_caller_is_set_or_reported") {
+TEST_CASE("a_nested_caller_is_set") {
     const auto read = []<class T>(const T&, const char* text) {
         return web::arguments_as<T>(web::JsonParser::parse(text), "ann");
     };
@@ -389,9 +427,18 @@ TEST_CASE("a_nested_caller_is_set_or_reported") {
     CHECK_THROWS_WITH(read(Me{}, R"({"name": "bob"})"), "the field /name is unknown");
     const auto list = read(std::variant<int, std::vector<Me>>(), "[{}]");
     CHECK(std::get<1>(list).at(0).name == "ann");
-    CHECK_NOTHROW(web::require_caller(list, "ann"));
-    CHECK_THROWS_WITH(web::require_caller(read(Unlisted{}, R"({"number": 1})"), "ann"),
-                      doctest::Contains("Me receives the caller only"));
+}
+
+TEST_CASE("a_caller_field_that_would_stay_empty_is_found_from_the_types") {
+    CHECK(hiding_type<Unlisted>() == "Unlisted");
+    CHECK(hiding_type<std::map<int, std::optional<std::tuple<int, Unlisted>>>>() == "Unlisted");
+    CHECK(hiding_type<HalfListed>() == "HalfListed");
+    CHECK(hiding_type<InheritsUnlisted>() == "InheritsUnlisted");
+    CHECK(hiding_type<Converted<std::vector<Me>>>() == "Converted");
+    CHECK(hiding_type<std::variant<Me, Derived, Upload, Thread, Tree, Nest, orders::Order>>() ==
+          "");
+    CHECK(web::make_route<std::vector<Thread>, void>("/a").takes_caller);
+    CHECK_FALSE(web::make_route<Tree, void>("/a").takes_caller);
 }
 
 TEST_CASE("arguments_need_no_const_access") {

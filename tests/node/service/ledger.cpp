@@ -138,7 +138,6 @@ constexpr auto echo_arguments = [](const Ledger&, const auto& arguments) { retur
 void add_routes_with_callers(little_raft::NodeService<Ledger>& service) {
     service.read<Batch>("/batch", echo_arguments);
     service.command<Signature>("/sign");
-    service.command<Letter>("/letter");
     service.read<Signature>("/sign", echo_arguments);
     service.watch<Signature>(
         "/signs", [](const Ledger&) { return true; }, echo_arguments);
@@ -164,14 +163,22 @@ void add_each_option(little_raft::NodeService<Ledger>& service) {
 int main(int argc, char** argv) {
     std::string route = "/further", description, own_origin;
     bool signs = false;
-    little_raft::NodeProgramOptions own{
-        {{"--route PATH", &route}, {"--describe PATH", &description}, {"--signs", &signs}},
-        "LEDGER_"};
+    std::string hidden_caller;
+    little_raft::NodeProgramOptions own{{{"--route PATH", &route},
+                                         {"--describe PATH", &description},
+                                         {"--signs", &signs},
+                                         {"--hidden-caller KIND", &hidden_caller}},
+                                        "LEDGER_"};
     if (std::getenv("LEDGER_OWN_FLAG")) own.flags.push_back({"--allow-origin TEXT", &own_origin});
     little_raft::NodeService<Ledger> service(std::getenv("LEDGER_CALLERS") ? find_caller : nullptr,
                                              argc, argv, {}, own, Ledger{{{"ann", 0}}, ""});
     if (!description.empty()) service.serve_openapi(description, "ledger", "7");
     if (signs) add_routes_with_callers(service);
+    if (hidden_caller == "command") service.command<Letter>("/letter");
+    if (hidden_caller == "read") service.read<Letter>("/letter", echo_arguments);
+    if (hidden_caller == "watch")
+        service.watch<Letter>(
+            "/letter", [](const Ledger&) { return true; }, echo_arguments);
     service.command<Document>("PUT /documents/{id}");
     service.read<Query>("/documents/{account}", &Ledger::find);
     service.read<orders::Order>("/order", echo_arguments);

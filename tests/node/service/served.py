@@ -81,7 +81,7 @@ def frozen(processes):
 def message(line, body="", *fields):
     body = body if isinstance(body, str) else json.dumps(body)
     length = [f"Content-Length: {len(body)}"] if body else []
-    return "\r\n".join([f"{line} HTTP/1.1", "Host: ledger", *length, *fields, "", body])
+    return "\r\n".join([f"{line} HTTP/1.1", "Host: localhost", *length, *fields, "", body])
 
 
 class Link:

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_ACCESS_HPP
 #define LITTLE_RAFT_NODE_SERVICE_ACCESS_HPP
 
+#include "../util/address.hpp"
 #include "../util/crypto.hpp"
 #include "header_values.hpp"
 
@@ -16,6 +17,7 @@ class Access {
         std::vector<std::string> tokens = {};  ///< If there are any, a request needs one of them.
         NodeCallerFunction find_caller = {};
         std::vector<std::string> allowed_origins = {};
+        std::vector<std::string> allowed_hosts = {};
         std::string advertised_url = {};
     };
 
@@ -27,6 +29,11 @@ class Access {
     std::string admit(const Request& request) const {
         if (!rules_.tokens.empty() && !has_token(request))
             throw unauthorized("the Authorization: Bearer TOKEN header is missing or invalid");
+        // Safety: by DNS rebinding, any page can reach loopback under its own site's name.
+        if (rules_.tokens.empty() && !has_callers() && request.host && !is_own(*request.host))
+            throw Refusal(403,
+                          "a service without a token rejects this Host header unless --allow-host "
+                          "lists the name");
         // Safety: a caller may come from a header that the browser or a proxy adds for any page.
         if ((rules_.tokens.empty() || has_callers()) && !allows(request.origin.value_or("")) &&
             is_from_other_site(request, rules_.advertised_url))
@@ -69,6 +76,17 @@ class Access {
     bool allows(std::string_view origin) const {
         return std::any_of(rules_.allowed_origins.begin(), rules_.allowed_origins.end(),
                            std::bind_front(equals_in_any_case, origin));
+    }
+
+    bool is_own(std::string_view host) const {
+        const std::string name(host_name_in(host));
+        const auto has_name = [&](std::string_view own) {
+            return equals_in_any_case(host_name_in(own), name);
+        };
+        return kind_of_host(name) != HostKind::name || has_name("localhost") ||
+               has_name(rules_.advertised_url) ||
+               std::ranges::any_of(rules_.allowed_origins, has_name) ||
+               std::ranges::any_of(rules_.allowed_hosts, has_name);
     }
 
     bool has_token(const Request& request) const {

@@ -152,7 +152,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
         LITTLE_RAFT_ASSERT(reader_, "a request gets only one response");
         const Request request = std::move(exchange_->request);  // It loses its share of the memory.
         exchange_->target.reset();
-        if (response.status == 500) server_.failures.add(exchange_->endpoint, response.cause);
+        if (response.status == 500 || !response.cause.empty())
+            server_.failures.add(exchange_->endpoint, response.cause);
         if (!exchange_->memory.change_to_response(response.body.size())) {
             const bool may_have_happened = exchange_->endpoint && exchange_->endpoint->submit;
             response = response_to(

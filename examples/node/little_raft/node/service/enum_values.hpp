@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "command_parts.hpp"
+#include "enum_names.hpp"
 
 namespace little_raft::node::detail::web {
 
@@ -39,18 +40,33 @@ std::uint64_t unnamed_from(std::index_sequence<N...>) {
 
 /// The compiler must be asked about each value. These values cover each enum of 8 bits.
 template <class T>
+bool is_examined(T value) {
+    return std::cmp_greater_equal(web::number_of(value), -128) &&
+           std::cmp_less_equal(web::number_of(value), 255);
+}
+
+/// The value must be one of those that are examined.
+template <class T>
 bool is_known_as_unnamed(T value) {
     constexpr std::make_index_sequence<enumerator_limit> block;
     static const std::array unnamed = {unnamed_from<T, -128>(block), unnamed_from<T, -64>(block),
                                        unnamed_from<T, 0>(block),    unnamed_from<T, 64>(block),
                                        unnamed_from<T, 128>(block),  unnamed_from<T, 192>(block)};
-    const auto number = web::number_of(value);
-    if (std::cmp_less(number, -128) || std::cmp_greater(number, 255)) return false;
-    const std::size_t at = static_cast<std::size_t>(number) + 128;
+    const std::size_t at = static_cast<std::size_t>(web::number_of(value)) + 128;
     return (unnamed.at(at / enumerator_limit) >> at % enumerator_limit & 1) != 0;
 }
 
-/// Returns true only if the enum is a list of consecutive choices, and certainly lacks the value.
+/// Whether the program itself says how this value is spelled in JSON.
+template <class T>
+bool has_json_name(T value) {
+    if (web::row_of(value)) return !web::is_missing_from_names(value);
+    if constexpr (std::is_constructible_v<nlohmann::json, T>)
+        return !nlohmann::json(value).is_number();
+    else
+        return false;
+}
+
+/// Returns true if the enum is a list of consecutive choices, and is not known to have the value.
 template <class T>
 bool lacks_enumerator([[maybe_unused]] T value) {
     if constexpr (MayBeNumber<T>) {
@@ -59,8 +75,17 @@ bool lacks_enumerator([[maybe_unused]] T value) {
         static const std::uint64_t named = enumerators_of<T>();
         const int count = std::popcount(named);
         return count >= 2 && std::countr_one(named >> std::countr_zero(named)) == count &&
-               web::is_known_as_unnamed(value);
+               (web::is_examined(value) ? web::is_known_as_unnamed(value)
+                                        : !web::has_json_name(value));
     }
+}
+
+/// Continues a sentence about a value for which lacks_enumerator() holds.
+template <class T>
+std::string why_no_enumerator(T value) {
+    return fmt::format(
+        "is not an enumerator of {}{}", short_name(type_name<T>()),
+        web::is_examined(value) ? "" : " that has a JSON name or lies between -128 and 255");
 }
 
 /// Checks the enums that a user's from_json hides from read_json. It allows a field's default
@@ -71,9 +96,8 @@ void require_enumerators(const Command& command) {
         command, []<class T>([[maybe_unused]] const T& part, [[maybe_unused]] const T* initial) {
             if constexpr (std::is_enum_v<T> && !codec::EncodesItself<T>)
                 if ((!initial || part != *initial) && web::lacks_enumerator(part))
-                    throw std::invalid_argument(fmt::format("{} is not an enumerator of {}",
-                                                            web::number_of(part),
-                                                            short_name(type_name<T>())));
+                    throw std::invalid_argument(
+                        fmt::format("{} {}", web::number_of(part), web::why_no_enumerator(part)));
         });
 }
 

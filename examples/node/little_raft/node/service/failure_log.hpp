@@ -1,9 +1,7 @@
-// Tells the operator why requests get the status 500, and which responses may be wrong. It runs in
-// the server's thread.
+// Tells the operator the causes of failures that clients are not told. It runs in the server's
+// thread.
 #ifndef LITTLE_RAFT_NODE_SERVICE_FAILURE_LOG_HPP
 #define LITTLE_RAFT_NODE_SERVICE_FAILURE_LOG_HPP
-
-#include <set>
 
 #include "../util/logger.hpp"
 #include "../util/printable.hpp"
@@ -23,15 +21,7 @@ class FailureLog {
                        printable(cause, error_text_max));
     }
 
-    /// Logs each warning only once, and only so many that a corrupt state cannot flood the log.
-    void warn_once(const std::string& warning) {
-        constexpr std::size_t warnings_max = 100;
-        if (warned_.size() < warnings_max && warned_.insert(warning).second)
-            log_.warn("{}", warning);
-    }
-
  private:
-    std::set<std::string> warned_;
     Logger log_;
     std::map<const Endpoint*, WarningBackoff> backoffs_;
 };

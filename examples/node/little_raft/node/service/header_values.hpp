@@ -1,4 +1,4 @@
-// What the headers Authorization, Prefer and Origin of a request mean.
+// What the headers Authorization, Prefer, Host and Origin of a request mean.
 // These functions run in the server's thread.
 #ifndef LITTLE_RAFT_NODE_SERVICE_HEADER_VALUES_HPP
 #define LITTLE_RAFT_NODE_SERVICE_HEADER_VALUES_HPP
@@ -54,6 +54,14 @@ inline std::string_view host_in(std::string_view text, std::string_view default_
     text = text.substr(0, text.find('/'));
     if (text.ends_with(default_port)) text.remove_suffix(default_port.size());
     return text;
+}
+
+/// The host of a URL or of a header, without the port and the brackets of an IPv6 address.
+inline std::string_view host_name_in(std::string_view text) {
+    text = host_in(text, "");
+    if (text.starts_with('[') && text.find(']') != text.npos)
+        return text.substr(1, text.find(']') - 1);
+    return text.substr(0, text.find(':'));
 }
 
 /// Returns whether a browser has sent the request for a page that is not the service's own page.

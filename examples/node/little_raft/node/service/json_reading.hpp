@@ -271,8 +271,7 @@ void read_value(const json& from, T& value, const Place& place) {
         };
         require_kept(from, kept, convert, place);
         if constexpr (std::is_enum_v<T>)
-            if (web::lacks_enumerator(value))
-                place.refuse("is not an enumerator of " + name_of<T>());
+            if (web::lacks_enumerator(value)) place.refuse(web::why_no_enumerator(value));
     }
 }
 

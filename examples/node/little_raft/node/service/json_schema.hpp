@@ -108,12 +108,9 @@ struct Components {
 /// must have no unknown field, whereas a later program may add fields to a response.
 class Schemas {
  public:
-    /// The search for a caller's field runs no conversion of the user.
-    enum class Purpose { requests, responses, search_for_caller };
+    enum class Purpose { requests, responses };
 
     Schemas(Components& components, Purpose purpose) : components_(components), purpose_(purpose) {}
-
-    bool has_seen_caller() const { return has_seen_caller_; }
 
     template <class Qualified, class T = std::remove_cvref_t<Qualified>>
     json of() {
@@ -133,7 +130,6 @@ class Schemas {
         } else if constexpr (codec::Tuple<T>) {
             return of_tuple<T>();
         } else if constexpr (std::is_enum_v<T>) {
-            if (purpose_ == Purpose::search_for_caller) return json::object();
             return schema_of_enum(spellings_of_enum<T>(), ByteEnum<T>);
         } else {
             return of_plain<T>();
@@ -144,7 +140,6 @@ class Schemas {
     template <class T>
     json of_struct() {
         const bool is_response = purpose_ == Purpose::responses;
-        has_seen_caller_ |= HasCallerField<T>;
         json schema = {{"type", "object"}, {"properties", json::object()}};
         if (!is_response) schema["additionalProperties"] = false;
         web::for_each_field_type<T>([&]<class Field>(const char* name, std::type_identity<Field>) {
@@ -241,7 +236,6 @@ class Schemas {
     const Purpose purpose_;
     std::map<const void*, std::string> names_;
     std::set<const void*> open_containers_;
-    bool has_seen_caller_ = false;
 };
 
 }  // namespace little_raft::node::detail::web

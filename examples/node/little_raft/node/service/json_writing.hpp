@@ -22,9 +22,6 @@ struct Unsendable : std::runtime_error {
     using runtime_error::runtime_error;
 };
 
-/// The server's thread sets this. It hears of enum values that may be missing from their list.
-inline thread_local std::function<void(const std::string&)> on_doubtful_enum;
-
 /// A conversion that takes this text shows what it makes of a mistake.
 inline constexpr const char* nonsense = "no such value?";
 
@@ -107,23 +104,6 @@ json write_struct(const T& value) {
     return to;
 }
 
-/// NLOHMANN_JSON_SERIALIZE_ENUM uses its first pair for each value or name that is not in its list.
-/// A program may rely on that, or give two values the same name, so this only warns.
-template <class T>
-void check_own_name(T value, const json& name) {
-    if (!on_doubtful_enum) return;
-    try {
-        const T named = name.get<T>();
-        if (named == value || named != json(nonsense).get<T>()) return;
-    } catch (const std::exception&) {
-        return;  // The enum has another conversion, perhaps only to JSON.
-    }
-    on_doubtful_enum(fmt::format(
-        "the value {} of the enum {} is sent as {}, which is also the name of its first listed "
-        "value. Unless that is intended, add the value to NLOHMANN_JSON_SERIALIZE_ENUM",
-        web::number_of(value), name_of<T>(), name.dump()));
-}
-
 template <class T>
 json write_json([[maybe_unused]] const T& value) {
     static_assert(!PointsElsewhere<T>,
@@ -149,8 +129,12 @@ json write_json([[maybe_unused]] const T& value) {
         to = std::apply([](const auto&... item) { return json::array({web::write_json(item)...}); },
                         value);
     } else if constexpr (std::is_constructible_v<json, const T&>) {
+        if constexpr (std::is_enum_v<T>)
+            if (web::is_missing_from_names(value))
+                throw Unsendable(
+                    fmt::format("NLOHMANN_JSON_SERIALIZE_ENUM does not list the value {} of {}",
+                                web::number_of(value), name_of<T>()));
         to = value;
-        if constexpr (ReadableEnum<T>) web::check_own_name(value, to);
     } else {
         static_assert(
             std::same_as<T, std::monostate>,

@@ -5,11 +5,8 @@
 
 #include <concepts>
 #include <nlohmann/json.hpp>
-#include <stdexcept>
 #include <string>
 #include <string_view>
-
-#include "command_parts.hpp"
 
 namespace little_raft::node::detail::web {
 
@@ -37,18 +34,6 @@ void forbid_from_json() {
     };
     static_assert(!is_convertible,
                   "little_raft: a struct with a caller field must not have a from_json");
-}
-
-/// Throws std::logic_error if read_json has not reached a marked field of the command.
-template <class Command>
-void require_caller(const Command& command, std::string_view caller) {
-    web::for_each_part(command, [&]<class T>([[maybe_unused]] const T& part, const auto*) {
-        if constexpr (HasCallerField<T>)
-            if (part.*little_raft_json_caller(&part).second != caller)
-                throw std::logic_error(std::string(short_name(type_name<T>())) +
-                                       " receives the caller only if LITTLE_RAFT_JSON lists every "
-                                       "field on the path to it");
-    });
 }
 
 /// The marker has already reported a field of another type.

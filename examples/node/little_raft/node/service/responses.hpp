@@ -17,7 +17,7 @@ struct Response {
     int status = 200;
     std::string body = {};
     std::string headers = {};  ///< Further lines of the header.
-    std::string cause = {};    ///< It explains the status 500, only in the log.
+    std::string cause = {};    ///< It explains a failure, but only in the log.
 };
 
 /// A request that is wrong, and has had no effect. Any other std::invalid_argument gives 400.
@@ -70,7 +70,14 @@ inline Response response_to(const NodeError& error) {
         return failure(503, error, "Retry-After: 1\r\n");
     if (error.reason() == Reason::key_reused) return failure(422, error);
     if (error.kind == NodeError::refused) return failure(400, error);
-    if (error.kind == NodeError::threw) return failure(422, error);
+    if (error.kind == NodeError::threw) {
+        // The text may quote SQL, paths or other users' data. A text for clients is a result.
+        Response response =
+            failure(422, {error.kind, "the command failed with an exception; see the replica's log",
+                          error.reason()});
+        response.cause = std::string("apply threw: ") + error.what();
+        return response;
+    }
     const bool is_final = error.is_answer_gone() || error.reason() == Reason::old_sequence ||
                           error.reason() == Reason::forgotten_client;
     return failure(is_final ? 409 : 504, error);

@@ -3,6 +3,7 @@
 #define LITTLE_RAFT_NODE_SERVICE_ROUTES_HPP
 
 #include "../api/result.hpp"
+#include "caller_search.hpp"
 #include "json_schema.hpp"
 #include "result_size.hpp"
 
@@ -49,6 +50,8 @@ struct Route {
     json (*describe_arguments)(Schemas&) = nullptr;
     void (*describe_results)(Schemas&, ResultSchemas&) = nullptr;
     std::optional<json> openapi_info = {};  ///< The route serves the description of the others.
+    bool takes_caller = false;  ///< The marked field may be at any depth of the arguments.
+    std::string type_hiding_caller = {};  ///< If set, a caller field would stay empty.
 };
 
 /// What the server calls of a Node.
@@ -136,19 +139,15 @@ json describe_arguments(Schemas& schemas) {
 /// Returns a route with all that follows from the types.
 template <class Arguments, class Result>
 Route make_route(const std::string& pattern) {
+    CallerSearch search;
+    search.visit<Arguments>();
     return {.pattern = pattern,
             .fields = field_names<Arguments>(),
             .body_field = std::string(body_field_of<Arguments>()),
             .describe_arguments = &describe_arguments<Arguments>,
-            .describe_results = &describe_results<Result>};
-}
-
-/// The marked field may be at any depth of the arguments.
-inline bool takes_caller(const Route& route) {
-    Components unused;
-    Schemas search(unused, Schemas::Purpose::search_for_caller);
-    route.describe_arguments(search);
-    return search.has_seen_caller();
+            .describe_results = &describe_results<Result>,
+            .takes_caller = search.has_caller,
+            .type_hiding_caller = search.hiding_type};
 }
 
 /// An exception of a user's to_json must not look like wrong input, or like an error of the call.

@@ -28,7 +28,8 @@ struct Settings {
     std::string host = "127.0.0.1";
     std::uint16_t port = 8000;
     std::string token_file, also_token_file, certificate, key;
-    std::vector<std::string> origin_lists;
+    std::vector<std::string> origin_lists, host_lists;
+    bool allows_plain_http = false;
     std::uint64_t connections_max = 12'000, body_bytes_max = 1 << 20;
     Duration client_timeout = std::chrono::seconds(30);
 
@@ -42,6 +43,10 @@ struct Settings {
              "second accepted token, for rotating the token"},
             {"--allow-origin ORIGIN...", &origin_lists,
              "origins whose web pages may call the service (CORS)"},
+            {"--allow-host NAME...", &host_lists,
+             "further names by which clients may reach a service without a token"},
+            {"--allow-plain-http", &allows_plain_http,
+             "accept credentials without TLS although --host is not loopback"},
             {"--https-cert FILE", &certificate, "TLS certificate for clients; needs --https-key"},
             {"--https-key FILE", &key, "private key of --https-cert"},
             {"--connections-max N", &connections_max,
@@ -67,14 +72,19 @@ struct Settings {
         return ignored;
     }
 
-    /// Throws std::invalid_argument, like the next two functions.
+    /// Throws std::invalid_argument, like the next three functions.
     void check(bool has_callers) const {
-        require(kind_of_host(host) == HostKind::loopback || !token_file.empty() || has_callers,
+        const bool is_local = kind_of_host(host) == HostKind::loopback;
+        require(is_local || !token_file.empty() || has_callers,
                 "a non-loopback --host needs --token-file");
         require(also_token_file.empty() || !token_file.empty(),
                 "--also-token-file needs --token-file");
         require(certificate.empty() == key.empty(),
                 "--https-cert and --https-key must be given together");
+        require(
+            is_local || !certificate.empty() || allows_plain_http,
+            "a non-loopback --host needs --https-cert and --https-key, because plain HTTP exposes "
+            "the clients' credentials; if the network is trusted, pass --allow-plain-http");
         require(port > 0, "--port must be a positive integer");
         require(body_bytes_max <= command_bytes_max, "--body-bytes-max must be at most 16777216");
     }
@@ -102,6 +112,20 @@ struct Settings {
                 origins.push_back(origin);
             }
         return origins;
+    }
+
+    std::vector<std::string> allowed_hosts() const {
+        std::vector<std::string> names;
+        for (const std::string& list : host_lists)
+            for (const std::string& name : split(list, ',')) {
+                require(!name.empty() && is_ascii_word(name) &&
+                            name.find_first_of(":/*?#@") == name.npos,
+                        "--allow-host expects names such as app.example, without a scheme, port or "
+                        "wildcard, not '" +
+                            name + "'");
+                names.push_back(name);
+            }
+        return names;
     }
 
     /// Returns the URL for clients. A service on all interfaces takes the host from `address`. The

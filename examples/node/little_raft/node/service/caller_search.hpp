@@ -1,0 +1,135 @@
+// Finds the caller fields in a route's arguments, including those that read_json would leave empty.
+// It looks only at types, so that the service can refuse such a route before its first request.
+#ifndef LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
+#define LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
+
+#include <set>
+
+#include "json_reading.hpp"
+
+namespace little_raft::node::detail::web {
+
+template <class... Types>
+struct TypeList {};
+
+template <class... Held>
+constexpr TypeList<Held...> held_types(std::type_identity<std::variant<Held...>>) {
+    return {};
+}
+
+/// Returns the types in an optional, a variant, a container or a tuple.
+template <class T>
+constexpr auto item_types() {
+    if constexpr (is_a<T, std::optional>)
+        return TypeList<typename T::value_type>();
+    else if constexpr (is_a<T, std::variant>)
+        return web::held_types(std::type_identity<T>());
+    else if constexpr (JsonList<T> || (codec::Tuple<T> && std::ranges::range<T>))
+        return TypeList<typename ItemOf<T>::Type>();
+    else if constexpr (codec::Tuple<T>)
+        return []<std::size_t... Index>(std::index_sequence<Index...>) {
+            return TypeList<std::tuple_element_t<Index, T>...>();
+        }
+    (std::make_index_sequence<std::tuple_size_v<T>>());
+    else return TypeList<>();
+}
+
+/// Whether T has a caller field at any depth, listed or not. `Outer` ends the recursion.
+template <class T, class... Outer>
+constexpr bool holds_caller();
+
+// Unlike commands, the arguments of a read may have base classes, which with_fields() cannot
+// unpack. So the search tries initializers. If one does not convert to a base class, brace elision
+// passes it on to the members of that class.
+template <class Base, class T>
+concept IsUnpackedBase =
+    std::is_base_of_v<Base, T> && std::is_aggregate_v<Base> && !std::is_empty_v<Base>;
+
+template <class T>
+struct AnyMemberOf {
+    template <class Member>
+    requires(!IsUnpackedBase<Member, T>) operator Member() const { std::abort(); }
+};
+
+template <class T, class... Outer>
+struct MemberWithCaller {
+    template <class Member>
+    requires(!std::is_base_of_v<Member, T> && holds_caller<Member, T, Outer...>()) operator Member()
+        const {
+        std::abort();
+    }
+};
+
+/// Only a member that accepts everything, such as a std::any, accepts this.
+struct NoMember {};
+
+template <class T, class... Initializers>
+concept TakesInitializers = std::is_aggregate_v<T> && requires {
+    T{Initializers{}...};
+};
+
+/// Counts the members of an aggregate that accept `Wanted`. The limit keeps a long C array from
+/// exhausting the compiler.
+template <class T, class Wanted, class... Before>
+constexpr int count_members() {
+    if constexpr (sizeof...(Before) < 128 && TakesInitializers<T, Before..., AnyMemberOf<T>>)
+        return count_members<T, Wanted, Before..., AnyMemberOf<T>>() +
+               (TakesInitializers<T, Before..., Wanted> &&
+                !TakesInitializers<T, Before..., NoMember>);
+    else
+        return 0;
+}
+
+template <class... Outer, class... Items>
+constexpr bool any_holds_caller(TypeList<Items...>) {
+    return (holds_caller<std::remove_cv_t<Items>, Outer...>() || ...);
+}
+
+template <class T, class... Outer>
+constexpr bool holds_caller() {
+    if constexpr (!std::is_class_v<T> || (std::same_as<T, Outer> || ...))
+        return false;
+    else if constexpr (HasCallerField<T>)
+        return true;
+    else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>)
+        return count_members<T, MemberWithCaller<T, Outer...>>() > 0;
+    else
+        return web::any_holds_caller<T, Outer...>(item_types<T>());
+}
+
+/// Follows the same fields as read_json.
+class CallerSearch {
+ public:
+    bool has_caller = false;
+    std::string hiding_type;  ///< A type within which read_json misses a caller field, if any.
+
+    template <class T>
+    void visit() {
+        if (!seen_.insert(&type_tag<T>).second) return;
+        has_caller |= HasCallerField<T>;
+        if constexpr (JsonStruct<T>) {
+            int unlisted = count_members<T, MemberWithCaller<T>>();
+            web::for_each_field_type<T>([&]<class Field>(const char*, std::type_identity<Field>) {
+                if (holds_caller<Field, T>()) --unlisted;
+                this->visit<Field>();
+            });
+            if (unlisted > 0) hiding_type = name_of<T>();
+        } else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>) {
+            if (holds_caller<T>()) hiding_type = name_of<T>();  // It has its own from_json.
+        } else {
+            visit_all(item_types<T>());
+        }
+    }
+
+ private:
+    template <class... Items>
+    void visit_all(TypeList<Items...>) {
+        (visit<std::remove_cv_t<Items>>(), ...);
+    }
+
+    std::set<const void*> seen_;
+};
+
+}  // namespace little_raft::node::detail::web
+
+#endif  // LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
