@@ -168,8 +168,8 @@ def test_other_hosts_need_credentials():
             assert status == 403 and "--allow-host" in failure["error"], host
     assert ask("GET /accounts/ann") == (200, 0)
     stop_all()
-    start("--token-file", token_file("ann"))
-    assert ask_for("other.test", "GET /note", bearer("ann"))[0] == 200
+    start("--token-file", token_file("everybody"))
+    assert ask_for("other.test", "GET /note", bearer("everybody"))[0] == 200
     stop_all()
     os.environ["LEDGER_CALLERS"] = "1"
     start()

@@ -384,6 +384,16 @@ struct InheritsUnlisted : orders::Cash, Unlisted {
     int page = 0;
 };
 LITTLE_RAFT_JSON(InheritsUnlisted, number, page)
+/// Its to_json must not make a JSON member look as if it held a caller field.
+struct Receipt {
+    Me me;
+};
+[[maybe_unused]] void to_json(web::json& to, const Receipt& from) { to = from.me.name; }
+struct Attachment {
+    web::json unlisted;
+    int size = 0;
+};
+LITTLE_RAFT_JSON(Attachment, size)
 struct Thread : HalfListed {
     std::vector<Thread> replies;
     std::any cache;
@@ -437,6 +447,7 @@ TEST_CASE("a_caller_field_that_would_stay_empty_is_found_from_the_types") {
     CHECK(hiding_type<Converted<std::vector<Me>>>() == "Converted");
     CHECK(hiding_type<std::variant<Me, Derived, Upload, Thread, Tree, Nest, orders::Order>>() ==
           "");
+    CHECK(hiding_type<Attachment>() == "");
     CHECK(web::make_route<std::vector<Thread>, void>("/a").takes_caller);
     CHECK_FALSE(web::make_route<Tree, void>("/a").takes_caller);
 }

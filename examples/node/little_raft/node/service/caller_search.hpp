@@ -51,20 +51,17 @@ struct AnyMemberOf {
     requires(!IsUnpackedBase<Member, T>) operator Member() const { std::abort(); }
 };
 
-/// The deleted conversion keeps a member such as JSON from getting there by way of another type.
 template <class T, class... Outer>
 struct MemberWithCaller {
     template <class Member>
-    static constexpr bool fits =
-        !std::is_base_of_v<Member, T> && holds_caller<Member, T, Outer...>();
-
-    template <class Member, std::enable_if_t<fits<Member>, int> = 0>
-    operator Member() const {
+    requires(!std::is_base_of_v<Member, T> && holds_caller<Member, T, Outer...>()) operator Member()
+        const {
         std::abort();
     }
-    template <class Member, std::enable_if_t<!fits<Member> && !IsUnpackedBase<Member, T>, long> = 0>
-    operator Member() const = delete;
 };
+/// Otherwise a JSON member would accept it by way of the to_json of a type with a caller field.
+template <class Json, class... Types>
+void to_json(Json&, MemberWithCaller<Types...>) = delete;
 
 /// Only a member that accepts everything, such as a std::any, accepts this.
 struct NoMember {};
