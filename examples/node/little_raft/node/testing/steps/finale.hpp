@@ -79,6 +79,8 @@ class Finale {
  private:
     /// A silent connection takes 11 s to notice, and a proposal may wait 4 s for its repetition.
     static constexpr Duration recovery_time = 60s;
+    static constexpr Duration command_time_max = 500ms;
+    static constexpr const char* not_compacted = "has not compacted its log";
     /// These limits are for what a directory at rest has besides its segments and its database.
     static constexpr std::size_t other_files_max = 10, checkpoints_max = 2;
 
@@ -193,8 +195,7 @@ class Finale {
             status.node_version != world_.upgrade_laws->release_of({}).version)
             return "is still at an earlier application version";
         const std::uint64_t entries_max = 2 * world_.setup.snapshot_every;
-        if (raft.last_log_index + 1 - raft.first_log_index > entries_max)
-            return "has not compacted its log";
+        if (raft.last_log_index + 1 - raft.first_log_index > entries_max) return not_compacted;
         if (member.volume.list(Computer::directory).size() > entries_max + other_files_max)
             return "still has old log segments";
         const std::optional<WallTime> timer = member.run()->machine.own_timer();
@@ -246,7 +247,12 @@ class Finale {
             cluster_.clients.submit(*all.front(), world_.draw_command(), 10s);
             return false;
         };
-        const bool has_ended = cluster_.run_until(is_over, recovery_time);
+        bool has_ended = cluster_.run_until(is_over, recovery_time);
+        // A leader drops the entries that it has held for a transfer only at its next snapshot. On
+        // a slow network, the commands up to there take longer than a recovery.
+        if (!has_ended && find_unfinished().ends_with(not_compacted))
+            has_ended = cluster_.run_until(
+                is_over, command_time_max * static_cast<int>(world_.setup.snapshot_every));
         world_.verdict.require(has_ended, "the cluster eventually settles",
                                [&] { return find_unfinished(); });
         if (!find_unfinished().empty()) return;

@@ -59,12 +59,14 @@ class Clients {
         return CommandDigest::of(random.one_in(4) ? 1 + random.below(2) : 0);
     }
 
-    /// Does nothing unless the replica's release has the new types.
+    /// Does nothing unless the replica's release has the new types. Nor does it before the cluster
+    /// has begun, because the types of a member that has not been heard are then unknown.
     void submit_novelty(
         Computer& at, Novelty novelty, Duration timeout, const OnError& on_end = [](auto) {},
         Conditions conditions = {}) {
         UpgradeLaws& laws = *world_.upgrade_laws;
         if (!takes_calls(at) || !laws.release_of(at.run()->deployment).has_new_types) return;
+        if (at.status().identity.empty()) return;
         if (world_.setup.rollout->names_versions)
             conditions.needs_version =
                 std::max(conditions.needs_version, Rollout::version_of_novelties);
