@@ -242,6 +242,9 @@ TEST_CASE("types_with_an_insertion_in_the_middle_are_refused") {
                       doctest::Contains("stored for retries: the enumerator denied"));
     std::filesystem::remove(usual.directory + "/types");  // A leader's snapshot has no such file.
     CHECK_THROWS_WITH(Inserted{usual}, doctest::Contains("a value whose type has changed"));
+    std::filesystem::remove(usual.directory + "/types");
+    CHECK_THROWS_WITH((Node<Bank<Account, WithDelay>>{usual}),
+                      doctest::Contains("retries in which the enumerator denied"));
     CHECK(Old(usual).read(&Bank<Account>::balance).get() == 500);
 }
 

@@ -9,6 +9,7 @@
 #define LITTLE_RAFT_NODE_TYPE_GUARD_HPP
 
 #include "../../api/erased_machine.hpp"
+#include "../../codec/answer_signature.hpp"
 #include "../../codec/type_usage.hpp"
 #include "../../util/logger.hpp"
 #include "program_register.hpp"
@@ -28,6 +29,12 @@ inline MachineShape parse_shape(std::string_view shape) {
 struct SnapshotTypes {
     DescribedType state = {};         ///< Set for a machine that the node encodes.
     TypeUsage::Record commands = {};  ///< The parts of commands that a database has applied.
+    Shape answer = {};                ///< Of the stored answers. Version 0.7.0 ignores it.
+
+    bool is_well_formed() const {
+        return detail::is_well_formed(state.shape) && commands.is_well_formed() &&
+               detail::is_well_formed(answer);
+    }
 };
 
 /// Runs on the loop, or during the start. The check of a leader's snapshot runs in a snapshot job.
@@ -102,11 +109,16 @@ class TypeGuard {
 
     // ----- Snapshots -----------------------------------------------------------------------------
 
-    /// Returns the encoded SnapshotTypes, or no bytes for a machine that saves itself.
+    /// Returns the encoded SnapshotTypes, or no bytes if there is nothing to describe.
     std::string describe_snapshot() const {
-        if (usage_) return to_bytes(SnapshotTypes{.commands = usage_->record()});
-        if (own_.state.empty() || own_.state[0].kind == ShapePart::saved_by_user) return {};
-        return to_bytes(SnapshotTypes{own_.state_type()});
+        SnapshotTypes types{.answer = own_.answer.shape};
+        if (usage_)
+            types.commands = usage_->record();
+        else if (!own_.state.empty() && own_.state[0].kind != ShapePart::saved_by_user)
+            types.state = own_.state_type();
+        else if (types.answer.empty())
+            return {};
+        return to_bytes(types);
     }
 
     /// Prepares the check of a snapshot, and adopts its record of the commands in the database.
@@ -114,9 +126,9 @@ class TypeGuard {
     /// written none, so the directory's earlier types stand in for it if `is_stored_here`.
     SnapshotCheck on_snapshot(std::string_view description, Index index, bool is_stored_here) {
         auto written = from_bytes<SnapshotTypes>(description);
-        if (written &&
-            !(is_well_formed(written->state.shape) && written->commands.is_well_formed()))
-            written.reset();
+        if (written && !written->is_well_formed()) written.reset();
+        const auto moved = AnswerSignature::find_hidden_move(
+            written ? written->answer : Shape(), own_.answer.shape, own_.answers_grow_at_end);
         Losses lacking;
         if (usage_ && written)
             for (const std::string& part : usage_->merge(written->commands))
@@ -133,6 +145,8 @@ class TypeGuard {
             if (!lacking.empty())
                 refuse_snapshot("the database has applied commands with " + lacking.rbegin()->first,
                                 advice_to_accept);
+            if (moved)
+                refuse_snapshot("the snapshot has results for retries in which " + *moved, "");
             check_state(checks, read);
             return Losses{};
         };
