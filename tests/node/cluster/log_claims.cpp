@@ -46,3 +46,18 @@ TEST_CASE("a_member_that_was_absent_at_the_start_claims_all_that_is_kept") {
         CHECK(claims.update({50}, 1, Time(11min)) == Index{900});
     }
 }
+
+// After a start, the base rises by one entry whose term is unknown.
+TEST_CASE("a_report_of_the_base_does_not_end_the_claim_when_the_base_rises") {
+    for (const std::uint64_t leader : {1U, 2U}) {
+        Status status = status_with_leader(leader);
+        status.commit_index = status.snapshot.index = status.progress[1].match_index = {900};
+        status.progress[2].match_index = {};
+        LogClaims claims(status, 10min);
+        CHECK(claims.update({10}, 1, {}) == Index{10});
+        claims.on_report({2}, {900}, {});
+        claims.on_report({3}, {10},
+                         {});  // It has restarted, and does not know of the commit of 11.
+        CHECK(claims.update({11}, 1, Time(1s)) == Index{11});
+    }
+}

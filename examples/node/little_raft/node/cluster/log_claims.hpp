@@ -56,11 +56,10 @@ class LogClaims {
         Time renewed;
     };
 
-    /// Returns whether the index is news. An index before the kept log says nothing: a new leader
-    /// and a restarted member both underrate what that member has.
+    /// Returns whether the index is news. An index up to the kept log's base says nothing: a new
+    /// leader and a restarted member both underrate what that member has.
     bool learn(Claim& claim, Index stored) const {
-        const bool is_news =
-            claim.stored ? stored > *claim.stored : stored > Index{} && stored >= kept_base_;
+        const bool is_news = stored > claim.stored.value_or(kept_base_);
         if (is_news) claim.stored = stored;
         return is_news;
     }
