@@ -61,3 +61,15 @@ TEST_CASE("a_report_of_the_base_does_not_end_the_claim_when_the_base_rises") {
         CHECK(claims.update({11}, 1, Time(1s)) == Index{11});
     }
 }
+
+TEST_CASE("a_member_that_keeps_reporting_the_same_entry_loses_its_claim") {
+    Status status = status_with_leader(2);
+    status.commit_index = status.snapshot.index = {900};
+    LogClaims claims(status, 10min);
+    claims.update({10}, 1, {});
+    claims.on_report({2}, {900}, {});
+    claims.on_report({3}, {100}, {});
+    claims.on_report({3}, {100}, Time(9min));
+    CHECK(claims.update({10}, 1, Time(9min)) == Index{100});
+    CHECK(claims.update({10}, 1, Time(11min)) == Index{900});
+}

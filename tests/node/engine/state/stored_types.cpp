@@ -25,6 +25,13 @@ std::string shape_with(const DescribedType& command, const DescribedType& state 
     return to_bytes(MachineShape{command.shape, state.shape, command.details, state.details});
 }
 
+std::string shape_answering(const DescribedType& answer, bool grows_at_end = false) {
+    return to_bytes(MachineShape{.command = narrow.shape,
+                                 .state = {{ShapePart::saved_by_user}},
+                                 .answer = answer,
+                                 .answers_grow_at_end = grows_at_end});
+}
+
 struct Directory : SimulatedProcess {
     Directory() {
         options.on_event = log.logger().hook;
@@ -176,10 +183,7 @@ TEST_CASE("stored_types_of_commands_stay_for_a_database_that_is_ahead_of_its_log
 TEST_CASE("stored_types_refuse_a_moved_field_of_a_result_once_results_are_stored") {
     Directory site;
     const auto start = [&](const DescribedType& answer, bool grows_at_end = false) {
-        return site.start(to_bytes(MachineShape{.command = narrow.shape,
-                                                .state = narrow.shape,
-                                                .answer = answer,
-                                                .answers_grow_at_end = grows_at_end}));
+        return site.start(shape_answering(answer, grows_at_end));
     };
     CHECK(start(described<Swapped>()) == "");
     site.append();
@@ -189,6 +193,62 @@ TEST_CASE("stored_types_refuse_a_moved_field_of_a_result_once_results_are_stored
     CHECK(contains(start(described<Swapped>()), "stored for retries: first was member 1"));
     CHECK(contains(start(described<Inserted>(), true), "stored for retries: second was member 2"));
     CHECK(start(described<Triple>(), true) == "");
+}
+
+TEST_CASE("stored_types_remember_the_results_of_all_earlier_programs") {
+    Directory site;
+    site.start(shape_answering(described<Pair>()));
+    for (int starts = 0; starts < 2; ++starts) {
+        site.append();
+        site.save_snapshot();
+        CHECK(site.start(shape_answering(described<Inserted>())) == "");
+    }
+    const std::string growing = shape_answering(described<Inserted>(), true);
+    CHECK(contains(site.start(growing), "second was member 2"));
+    CHECK(contains(site.start(growing), "node_answers_grow_at_end"));
+    CHECK(contains(site.start(shape_answering(described<Swapped>())), "first was member 1"));
+    CHECK(site.start(growing, true) == "");
+    CHECK(site.start(growing) == "");
+}
+
+TEST_CASE("type_guard_checks_the_results_in_a_snapshot_whose_state_it_cannot_see") {
+    Service writer{
+        .apply = {}, .save = {}, .load = {}, .shape = shape_answering(described<Pair>())};
+    SUBCASE("the machine saves itself") {}
+    SUBCASE("the machine has a database") {
+        writer.command_usage = std::make_shared<TypeUsage>(narrow);
+    }
+    const std::string description = TypeGuard(writer).describe_snapshot();
+    const auto refusal = [&](const DescribedType& answer, bool grows_at_end,
+                             const TypeHistory& history = {}) {
+        Service reader = writer;
+        reader.shape = shape_answering(answer, grows_at_end);
+        reader.type_history = history;
+        return exception_text(
+            [&] { TypeGuard(reader).on_snapshot(description, {5}, false)([](const auto&) {}); });
+    };
+    CHECK(contains(refusal(described<Swapped>(), false), "first was member 1"));
+    CHECK(contains(refusal(described<Swapped>(), false), "replace this replica"));
+    CHECK(contains(refusal(described<Inserted>(), true), "second was member 2"));
+    CHECK(refusal(described<Inserted>(), false) == "");
+    CHECK(refusal(described<Triple>(), true) == "");
+    CHECK(refusal(described<Swapped>(), false, {.accepts_snapshots = true}) == "");
+}
+
+TEST_CASE("type_guard_advises_a_replacement_only_after_a_misreading") {
+    const auto refusal = [](const DescribedType& state, const std::string& bytes) {
+        Guarded site;
+        const auto check =
+            site.guard.on_snapshot(to_bytes(SnapshotTypes{.state = state}), {5}, false);
+        return exception_text([&] {
+            check([&](const auto& use) {
+                StreamReader in(bytes);
+                use(in);
+            });
+        });
+    };
+    CHECK(refusal(textual, to_bytes(std::string("a"))).ends_with("replace this replica"));
+    CHECK(refusal(wide, large_value).ends_with("or a newer one"));
 }
 
 TEST_CASE("stored_types_accept_a_change_only_for_the_data_so_far") {

@@ -83,13 +83,16 @@ class StoredTypes {
         Index accepted_up_to = {};
         // The last process has accepted whichever snapshot it has left. Version 0.3.0 ignores it.
         bool accepts_snapshots = false;
-        Shape answer = {};  // That of the latest program. Version 0.7.0 ignores it.
+        // These stay, because a snapshot copies stored answers as bytes. Version 0.7.0 ignores
+        // them.
+        std::vector<Shape> answers = {};
 
         bool is_well_formed() const {
             for (const auto* versions : {&commands, &states})
                 for (const StoredType& version : *versions)
                     if (!detail::is_well_formed(version.shape)) return false;
-            return detail::is_well_formed(previous_command.shape) && detail::is_well_formed(answer);
+            return detail::is_well_formed(previous_command.shape) &&
+                   std::ranges::all_of(answers, detail::is_well_formed);
         }
     };
 
@@ -99,7 +102,7 @@ class StoredTypes {
         auto own = from_bytes<MachineShape>(shape_).value_or(MachineShape{unknown, unknown});
         contents_ = {{StoredType{own.command, {}, own.command_details}},
                      {StoredType{own.state, {}, own.state_details}}};
-        contents_.answer = own.answer.shape;
+        contents_.answers = {own.answer.shape};
         answers_grow_at_end_ = own.answers_grow_at_end;
     }
 
@@ -109,7 +112,7 @@ class StoredTypes {
         if (!stored) return;
         check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
         check_and_keep(has_state, stored->states, contents_.states, "the state");
-        if (has_state || has_database_) check_answers(stored->answer);
+        if (has_state || has_database_) check_and_keep_answers(stored->answers);
         if (!contents_.accepts_snapshots) {
             contents_.accepted_up_to = accepted_earlier(*stored);
             contents_.previous_command = previous_command(*stored);
@@ -124,10 +127,19 @@ class StoredTypes {
     }
 
     /// Snapshots and databases keep answers for retries. Their signatures catch all other changes.
-    void check_answers(const Shape& stored) const {
-        if (const auto move =
-                AnswerSignature::find_hidden_move(stored, contents_.answer, answers_grow_at_end_))
-            refuse_or_log("the results that are stored for retries: " + *move, {});
+    void check_and_keep_answers(const std::vector<Shape>& stored) {
+        const Shape own = contents_.answers.front();
+        for (const Shape& earlier : stored) {
+            if (const auto move =
+                    AnswerSignature::find_hidden_move(earlier, own, answers_grow_at_end_))
+                refuse_or_log(fmt::format("the results that are stored for retries: {}{}", *move,
+                                          answers_grow_at_end_
+                                              ? ", although node_answers_grow_at_end is declared"
+                                              : ""),
+                              {});
+            else if (earlier != own)
+                contents_.answers.push_back(earlier);
+        }
     }
 
     /// Returns the index up to which an earlier --accept-changed-types still holds. A program that

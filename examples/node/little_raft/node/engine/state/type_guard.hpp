@@ -146,7 +146,8 @@ class TypeGuard {
                 refuse_snapshot("the database has applied commands with " + lacking.rbegin()->first,
                                 advice_to_accept);
             if (moved)
-                refuse_snapshot("the snapshot has results for retries in which " + *moved, "");
+                refuse_snapshot("the snapshot has results for retries in which " + *moved,
+                                advice_to_replace);
             check_state(checks, read);
             return Losses{};
         };
@@ -159,6 +160,10 @@ class TypeGuard {
  private:
     static constexpr std::string_view advice_to_accept =
         ". To continue without that part, start once with --accept-changed-types";
+    /// A leader's snapshot may be stored during its check, and StoredTypes then attributes it to
+    /// this program.
+    static constexpr std::string_view advice_to_replace =
+        ". If that binary refuses this directory, replace this replica";
 
     struct WriterType {
         LossCheck check;
@@ -256,7 +261,10 @@ class TypeGuard {
         for (const LossCheck& check : checks)
             if (check.can_lose()) read([&](StreamReader& in) { verdict.add(check, in); });
         if (const auto loss = verdict.loss())
-            refuse_snapshot("the snapshot contains " + *loss, verdict.advice());
+            refuse_snapshot("the snapshot contains " + *loss,
+                            std::ranges::any_of(checks, &LossCheck::can_misread)
+                                ? advice_to_replace
+                                : verdict.advice());
     }
 
     [[noreturn]] static void refuse_snapshot(const std::string& finding, std::string_view advice) {
