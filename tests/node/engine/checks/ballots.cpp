@@ -89,3 +89,12 @@ TEST_CASE("ballots_clear_a_replica_only_for_a_later_whole_state") {
     site.hear(2, 8, {{8}, {9}});
     CHECK(site.hear(3, 8, {{8}, {9}}));
 }
+
+TEST_CASE("ballots_leave_a_replica_cleared_when_its_supporters_are_removed") {
+    Balloting site({{voter(1), voter(2), voter(3), voter(4), voter(5)}});
+    for (const std::uint64_t id : {2U, 3U, 4U}) site.hear(id, 8);
+    REQUIRE(site.hear(4, 7, state_at(8)));
+    REQUIRE(!site.hear(5, 7, state_at(8)));
+    site.view.establish({three_voters});
+    CHECK(!site.hear(2, 8));
+}
