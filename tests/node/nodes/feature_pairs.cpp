@@ -173,8 +173,7 @@ void skip_failing_timer(const M& machine) {
     CHECK_THROWS(Node<M>::recover(replay, machine));
     REQUIRE(last_line.starts_with("applying timer."));
     alone.skip = {last_line.substr(last_line.rfind(' ') + 1)};
-    CHECK(fault.find("NodeOptions::alone NodeOptions::skip " + alone.skip[0] + ")") !=
-          std::string::npos);
+    CHECK(fault.find("--alone --skip " + alone.skip[0] + ")") != std::string::npos);
     Node<M>::recover(alone, machine);
 
     // The timer is still due. It rests, also after a restart and another recovery, until a command

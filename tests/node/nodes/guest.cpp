@@ -172,7 +172,7 @@ TEST_CASE("advice_names_flags_only_to_a_program_with_flags") {
     CHECK_THROWS_WITH_AS(
         Node<Length>{options},
         doctest::Contains("1--id': check that its disk is mounted. If this is the first start, "
-                          "either NodeOptions::members or NodeOptions::join is needed"),
+                          "either --members or --join is needed"),
         std::invalid_argument);
     options.init = true;
     options.program = "service";

@@ -183,8 +183,7 @@ TEST_CASE("versions_of_a_new_cluster_begin_at_the_minimum") {
     CHECK(cluster.submit(1, "a") == "^3a3");
     cluster.start(1, {1, 3});  // Its blank machine is at version 1.
     CHECK(cluster.submit(1, "b") == "^2^3a3b3");
-    CHECK_THROWS_WITH(cluster.start(1, {2, 3, 1}),
-                      doctest::Contains("NodeOptions::hold_version is below"));
+    CHECK_THROWS_WITH(cluster.start(1, {2, 3, 1}), doctest::Contains("--hold-version is below"));
 }
 
 TEST_CASE("versions_rise_when_the_last_member_has_them") {
@@ -278,8 +277,7 @@ static void get_past_a_failing_hook(bool is_on_disk) {
     cluster.start(1, {1, 2});
     REQUIRE(cluster.stops(1));
     CHECK(has(cluster.status(1).fault, "upgrade.2 failed (fix on_node_upgrade"));
-    CHECK(has(cluster.status(1).fault,
-              "NodeOptions::alone NodeOptions::skip upgrade.2): no such column"));
+    CHECK(has(cluster.status(1).fault, "--alone --skip upgrade.2): no such column"));
     CHECK_THROWS_WITH(cluster.start(1, {1, 1}), doctest::Contains("is at version 2"));
 
     SUBCASE("skipped") {

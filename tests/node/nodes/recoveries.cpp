@@ -68,7 +68,7 @@ TEST_CASE("recovery_skips_indexes_and_terms") {
     CHECK(gap <= gap_max);
     CHECK(first.index.value > gap);
     CHECK(has(text, fmt::format("above {}000000: {} entries", first.index.value + 1, gap).c_str()));
-    CHECK(has(old.restore(1'000'000'000'001), "NodeOptions::index_gap must be"));
+    CHECK(has(old.restore(1'000'000'000'001), "--index-gap must be"));
 }
 
 TEST_CASE("recovery_from_a_damaged_backup_advises_another") {
@@ -77,7 +77,7 @@ TEST_CASE("recovery_from_a_damaged_backup_advises_another") {
         std::fstream(old.backup + ending).seekp(-40, std::ios::end).write("damage", 6);
         const std::string text = old.restore();
         CHECK(has(text, "is damaged"));
-        CHECK(has(text, *ending ? "NodeOptions::accept_changed_types" : "an earlier backup"));
+        CHECK(has(text, *ending ? "--accept-changed-types" : "an earlier backup"));
         CHECK(!has(text, "replace"));
     }
 }
@@ -97,6 +97,6 @@ TEST_CASE("recovery_is_not_advised_for_a_command_of_a_later_program") {
         FAIL("it was applied");
     } catch (const std::runtime_error& fault) {
         CHECK(has(fault.what(), "start the binary that submitted it"));
-        CHECK(!has(fault.what(), "NodeOptions::skip"));
+        CHECK(!has(fault.what(), "--skip"));
     }
 }

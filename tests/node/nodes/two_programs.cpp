@@ -402,8 +402,7 @@ TEST_CASE("programs_rollback_stops_at_a_new_member_of_a_command") {
     CHECK(Node<Old>(usual).submit(Add{1}).get() == 2);
     Node<New>(usual).submit(ScaledAdd{1, 10}).get();
     check_contains(fault_of<Old>(usual), "it contains member 2 of two_programs::ScaledAdd");
-    CHECK_THROWS_WITH(Node<Old>::recover(alone),
-                      doctest::Contains("NodeOptions::accept_changed_types"));
+    CHECK_THROWS_WITH(Node<Old>::recover(alone), doctest::Contains("--accept-changed-types"));
     CHECK(Node<New>(usual).read(&New::sum).get() == 12);
     CHECK(Node<Old>(accepting(usual)).read(&Old::sum).get() == 3);
     CHECK(fault_of<Old>(usual).empty());
@@ -431,8 +430,7 @@ TEST_CASE("programs_rollback_drops_no_state") {
     check_contains(fault_of<Old>(usual), finding);
     CHECK_THROWS_WITH(Node<Old>::recover(alone), doctest::Contains(finding.c_str()));
     std::filesystem::remove(restore.restore + ".types");
-    CHECK_THROWS_WITH(Node<Old>::recover(restore),
-                      doctest::Contains("NodeOptions::accept_changed_types"));
+    CHECK_THROWS_WITH(Node<Old>::recover(restore), doctest::Contains("--accept-changed-types"));
     CHECK_NOTHROW(Node<Old>::recover(accepting(restore)));
     CHECK(Node<New>(usual).read(&New::banned).get() == std::set{1});
     CHECK(fault_of<Old>(accepting(usual)).empty());
