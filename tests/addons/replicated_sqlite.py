@@ -71,7 +71,9 @@ def mistakes(data):
     for line, answer in zip(wrong, run(data, *wrong), strict=True):
         assert answer.startswith("error: "), (line, answer)
     text = "\u00e4\u20ac\U0001f600"
-    assert run(data, f"SELECT n, ? FROM t\t{text}", encoding="utf-16") == [f"1\t{text}", "ok"]
+    assert run(data, f"SELECT n, ? FROM t\t{text}", encoding="utf-8-sig") == [f"1\t{text}", "ok"]
+    refused = subprocess.run([PROGRAM, data], input="DELETE FROM t".encode("utf-16"), capture_output=True, timeout=300, check=False)
+    assert refused.returncode == 2 and b"save it as UTF-8" in refused.stderr and not refused.stdout, refused
 
     (data / "2" / "log").unlink()
     done = subprocess.run([PROGRAM, data], input="", capture_output=True, text=True, timeout=300, check=False)

@@ -149,11 +149,10 @@ TEST_CASE("config_encodings") {
     CHECK(kv::to_text("id=1\rrequirepass=a\r") == text);
     for (bool little : {true, false})
         for (bool marked : {true, false})
-            CHECK(kv::to_text(utf16(crlf(text), little, marked)) == text);
-    CHECK(kv::to_text(std::string("\xff\xfe\xfc\x00=\xd8\x00\xdc", 8)) == "\u00fc\U0001f400");
+            CHECK_THROWS_WITH(kv::to_text(utf16(crlf(text), little, marked)),
+                              doctest::Contains("save it as UTF-8"));
     // What is no text, and what was cut off.
     CHECK(!kv::to_text(utf16(text) + "x"));
-    CHECK(!kv::to_text(std::string("\xff\xfe\x00\xd8", 4)));
     CHECK(!kv::to_text(std::string("id=1\0", 5)));
     CHECK(kv::to_text("") == "");
     CHECK(kv::to_text("caf\xe9") == "caf\xe9");
@@ -176,7 +175,6 @@ TEST_CASE("config_password") {
         {"requirepass=%%", "%%"},
         {bom + "requirepass=x\n", "x"},
         {crlf("requirepass=x\n"), "x"},
-        {utf16(crlf("requirepass=x\n")), "x"},
         {"requirepass=x\nlog-level=info\nrequirepass=x\n", "x"},
     };
     for (const Example& example : examples) {
@@ -215,6 +213,7 @@ TEST_CASE("config_mistakes") {
         {"bootstrap=[SELF\nrequirepass=hidden\n[default]", ":1: ", "requirepass"},
         {"config=other", ":1: ", "config"},
         {"help", ":1: ", "help"},
+        {utf16(crlf("requirepass=hidden\n")), ": ", "save it as UTF-8"},
         {utf16("id=1") + "x", ": ", "not a text file"},
         {std::string("\x1f\x8b\x08\0\0\0", 6), ": ", "not a text file"},
         {std::string(2'000'000, '\n'), ": ", "1 MiB"},
@@ -292,8 +291,7 @@ TEST_CASE("secret_file") {
     Cluster cluster({});
     const std::string secret = cluster.secret();
     std::size_t restarted = 0;
-    for (const std::string& bytes :
-         {"\xef\xbb\xbf" + secret, secret + " \r\n\r\n", utf16(crlf(secret + "\n"))}) {
+    for (const std::string& bytes : {"\xef\xbb\xbf" + secret, secret + " \r\n\r\n"}) {
         std::size_t leader = cluster.wait_for_leader();
         restarted = (leader + 1) % cluster.size();
         std::ofstream(cluster.secret_file(), std::ios::binary) << bytes;
@@ -311,7 +309,7 @@ TEST_CASE("secret_file") {
         CHECK_MESSAGE(ran.code == status, ran.output);
     }
     // What is no text counts byte by byte.
-    for (const std::string& bytes : {std::string("\x01 \xff "), std::string("\xff\xfe\x00\xd8", 4),
+    for (const std::string& bytes : {std::string("\x01 \xff "), std::string("\xff\xfd\x00\xd8", 4),
                                      std::string("\xef\xbb\xbf\x02\r\n\x03 ")})
         CHECK(kv::to_secret(bytes + "\r\n") == bytes);
 }

@@ -388,7 +388,7 @@ def test_hostile(c):
         c.start(3).says("do both replicas have the same secret?")
         assert c[3].ask("length").startswith("error no")
         c[3].kill()
-        pathlib.Path("edited").write_bytes("the secret of this test \r\n".encode("utf-16"))
+        pathlib.Path("edited").write_bytes("the secret of this test \r\n".encode("utf-8-sig"))
         c.trust[1] = "edited"
         c.start(3)
 

@@ -1,5 +1,5 @@
-// Texts and secrets as editors save them. The conversions of Unicode are compared with iconv. A
-// secret must count as it did in version 0.2.0.
+// Texts and secrets as editors save them. The validation of UTF-8 is compared with iconv. A
+// secret must count as it did in every release, or be refused.
 #include "little_raft/node/util/text_file.hpp"
 
 #include <doctest/doctest.h>
@@ -45,18 +45,24 @@ TEST_CASE("utf8_as_by_iconv") {
         REQUIRE(is_utf8(bytes) == recode(bytes, "UTF-8", "UTF-16LE").has_value());
 }
 
-TEST_CASE("utf16_as_by_iconv") {
-    for (const std::string& bytes : sequences_of(
-             {0x00, 0x07, 0x08, 0x7f, 0x80, 0xd7, 0xd8, 0xdb, 0xdc, 0xdf, 0xe0, 0xfe, 0xff})) {
-        REQUIRE((from_utf16(bytes, 0) == recode(bytes, "UTF-16BE", "UTF-8")));
-        REQUIRE((from_utf16(bytes, 1) == recode(bytes, "UTF-16LE", "UTF-8")));
-    }
+TEST_CASE("secret_that_earlier_releases_converted_is_refused") {
+    for (const std::string& text : sequences_of({'a', ' ', '\r', '\n', 0xc3, 0xa4}))
+        for (const std::string mark : {"", "\ufeff"})
+            for (const char* encoding : {"UTF-16LE", "UTF-16BE"})
+                if (const auto file = recode(mark + "s" + text, "UTF-8", encoding))
+                    REQUIRE_THROWS_WITH(to_secret(*file), "it looks like UTF-16; save it as UTF-8");
+    CHECK_THROWS(to_secret("\xff\xfe\x2d\x4e"));  // It has no zero byte.
+}
+
+TEST_CASE("binary_secret_with_zeros_keeps_its_bytes") {
+    using namespace std::string_literals;
+    for (const std::string& file :
+         {"\0abc"s, "a\0bc"s, "a\0b\0cd"s, "\0\0ab"s, "a\0b"s, "\xff\xfe\x01"s})
+        CHECK(to_secret(file) == file);
 }
 
 TEST_CASE("secret_is_the_same_from_any_editor") {
-    using namespace std::string_literals;
-    for (const std::string& file : {"ab\n"s, "\xef\xbb\xbf\x61\x62\r\n"s, "\xff\xfe\x61\0b\0\n\0"s,
-                                    "\xfe\xff\0a\0b\0\n"s, "a\0b\0\n\0"s, "\0a\0b\0\n"s})
+    for (const char* file : {"ab", "ab\n", "ab\r", "\xef\xbb\xbf\x61\x62\r\n"})
         CHECK(to_secret(file) == "ab");
     CHECK(to_secret("\x01\xff \r\n") == "\x01\xff ");
 }
@@ -78,6 +84,7 @@ TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {
     CHECK(read_back("") == "unavailable");
     CHECK(read_back(secret.substr(1) + "\n") == "wrong");
     CHECK(read_back(secret) == secret);
+    CHECK(read_back(recode(secret, "UTF-8", "UTF-16LE")) == "wrong");
     CHECK(read_back(secret + " \t\xc2\xa0\r\n") == secret);
     CHECK(read_back(secret + "\r\na\rb\r\r\nc") == secret + "\na\nb\n\nc");
     CHECK(read_back(std::string(text_bytes_max + 1, '\x01')) == "wrong");
