@@ -19,7 +19,6 @@ find_package(Lua 5.1 EXACT QUIET)
 if(NOT LUA_FOUND)
     list(APPEND missing "Lua 5.1")
 endif()
-include(../node/http_dependency.cmake)
 # These are headers alone.
 find_path(little_raft_asio_dir asio.hpp)
 find_path(little_raft_boost_dir boost/container/string.hpp)
@@ -48,11 +47,7 @@ target_include_directories(little_raft_kv_server SYSTEM PRIVATE
                            "${little_raft_robin_map_dir}" "${LUA_INCLUDE_DIR}")
 target_include_directories(little_raft_kv_server PRIVATE ../node) # With LITTLE_RAFT_NODE off, there is no such target.
 target_link_libraries(little_raft_kv_server PRIVATE little_raft::little_raft OpenSSL::SSL OpenSSL::Crypto
-                      SQLite3::SQLite3 spdlog::spdlog CLI11::CLI11 Threads::Threads ${LUA_LIBRARIES} ${little_raft_httplib})
-if(NOT little_raft_httplib)
-    message(STATUS "kv_server will refuse --metrics-port, because that needs cpp-httplib (libcpp-httplib-dev, pkgconf).")
-    target_compile_definitions(little_raft_kv_server PRIVATE KV_WITHOUT_HTTP)
-endif()
+                      SQLite3::SQLite3 spdlog::spdlog CLI11::CLI11 Threads::Threads ${LUA_LIBRARIES})
 
 # Binary packages: cpack, in the build directory. They hold the server alone, and a plain installation leaves it out.
 # A project that includes this one keeps CPack for itself.

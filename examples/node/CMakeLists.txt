@@ -36,12 +36,8 @@ foreach(adapter IN ITEMS rocksdb sqlite)
 endforeach()
 
 include(http_dependency.cmake)
-if(little_raft_httplib)
-    add_library(little_raft_node_http INTERFACE)
-    add_library(little_raft::node_http ALIAS little_raft_node_http)
-    target_link_libraries(little_raft_node_http INTERFACE little_raft::node ${little_raft_httplib})
-else()
-    message(STATUS "little_raft::node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev, pkgconf).")
+if(little_raft_http_missing)
+    message(STATUS "${little_raft_http_missing}")
 endif()
 
 set(little_raft_service_source little_raft_node/service.cpp)
@@ -71,11 +67,16 @@ if(LITTLE_RAFT_EXAMPLES)
     add_executable(little_raft_task_queue EXCLUDE_FROM_ALL ../task_queue.cpp)
     set_target_properties(little_raft_task_queue PROPERTIES OUTPUT_NAME task_queue)
     target_link_libraries(little_raft_task_queue PRIVATE little_raft::node_compiled)
-endif()
-if(LITTLE_RAFT_EXAMPLES AND little_raft_httplib)
-    add_executable(little_raft_registry EXCLUDE_FROM_ALL ../registry.cpp)
-    set_target_properties(little_raft_registry PROPERTIES OUTPUT_NAME registry)
-    target_link_libraries(little_raft_registry PRIVATE little_raft::node_compiled ${little_raft_httplib})
+
+    find_package(PkgConfig QUIET)
+    if(PkgConfig_FOUND AND NOT CMAKE_CXX_FLAGS MATCHES "-stdlib=libc\\+\\+") # cpp-httplib's package is built against libstdc++.
+        pkg_check_modules(little_raft_httplib QUIET IMPORTED_TARGET cpp-httplib)
+    endif()
+    if(TARGET PkgConfig::little_raft_httplib)
+        add_executable(little_raft_registry EXCLUDE_FROM_ALL ../registry.cpp)
+        set_target_properties(little_raft_registry PROPERTIES OUTPUT_NAME registry)
+        target_link_libraries(little_raft_registry PRIVATE little_raft::node_compiled PkgConfig::little_raft_httplib)
+    endif()
 endif()
 if(NOT LITTLE_RAFT_INSTALL)
     return()
@@ -92,7 +93,7 @@ file(CONFIGURE OUTPUT little_raft_node_http.pc CONTENT [[
 Name: little_raft_node_http
 Description: A status page, metrics and probes for little_raft_node
 Version: @PROJECT_VERSION@
-Requires: little_raft_node = @PROJECT_VERSION@, cpp-httplib
+Requires: little_raft_node = @PROJECT_VERSION@
 ]])
 file(CONFIGURE OUTPUT little_raft_node_rocksdb.pc CONTENT [[
 Name: little_raft_node_rocksdb

@@ -6,7 +6,7 @@
 //     little_raft::Node<Stock> node(options);
 //
 // The program then takes --http [HOST:]PORT. The guide is examples/guide/node_monitoring.md.
-// Besides what the node needs, this needs cpp-httplib, which makes the process ignore SIGPIPE.
+// Besides what the node needs, this needs the headers of Boost.Beast.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_HTTP_HPP
@@ -22,7 +22,7 @@ namespace little_raft {
 
 /// Returns options with which a Node serves HTTP at `http` unless that is empty.
 inline NodeOptions with_node_http(NodeOptions options) {
-    options.on_http = node::detail::http_handler(node::detail::node_metrics_prefix);
+    options.on_http = node::detail::HttpResponder(node::detail::node_metrics_prefix);
     return options;
 }
 

@@ -8,7 +8,7 @@
 //     return service.run();
 //
 // The guide is examples/guide/node_service.md. Link little_raft::node_service, or compile
-// little_raft_node/service.cpp. That file needs Boost.Beast, nlohmann-json and cpp-httplib.
+// little_raft_node/service.cpp. That file needs Boost.Beast and nlohmann-json.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_SERVICE_PUBLIC_HPP

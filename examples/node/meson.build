@@ -4,7 +4,7 @@
 # user's own copy, even if the user wants only the header. The searches below leave that choice to the user.
 meson.override_dependency('little_raft_end_of_search', dependency('', required: false))
 node_packages = {}
-foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8', 'cpp-httplib': [], 'nlohmann_json': '>= 3.11', 'rocksdb': [], 'sqlite3': []}
+foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8', 'nlohmann_json': '>= 3.11', 'rocksdb': [], 'sqlite3': []}
     if get_option('wrap_mode') == 'forcefallback' or get_option('force_fallback_for').length() > 0
         dependency(name, version: '< 0', required: false) # This finds nothing, but configures a forced subproject.
     endif
@@ -71,24 +71,20 @@ little_raft_node_testing_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_node_testing', little_raft_node_testing_dep)
 
-node_httplib = node_packages['cpp-httplib']
-if node_httplib.found()
-    little_raft_node_http_dep = declare_dependency(
-        dependencies: [little_raft_node_dep, node_httplib],
-        version: meson.project_version(),
-    )
-    meson.override_dependency('little_raft_node_http', little_raft_node_http_dep)
+node_has_beast = meson.get_compiler('cpp').has_header('boost/beast/version.hpp')
+if node_has_beast
+    meson.override_dependency('little_raft_node_http', little_raft_node_dep)
 else
-    message('little_raft_node_http is left out, because it needs cpp-httplib (libcpp-httplib-dev).')
+    message('little_raft_node_http is left out, because it needs Boost.Beast (libboost-dev).')
 endif
 
 node_json = node_packages['nlohmann_json']
-if node_httplib.found() and node_json.found() and meson.get_compiler('cpp').has_header('boost/beast/version.hpp')
+if node_has_beast and node_json.found()
     little_raft_node_service_dep = declare_dependency(
         link_with: static_library(
             'little_raft_node_service',
             'little_raft_node/service.cpp',
-            dependencies: [little_raft_node_compiled_dep, node_httplib, node_json],
+            dependencies: [little_raft_node_compiled_dep, node_json],
             build_by_default: false,
         ),
         dependencies: [little_raft_node_compiled_dep, node_json],
@@ -96,7 +92,7 @@ if node_httplib.found() and node_json.found() and meson.get_compiler('cpp').has_
     )
     meson.override_dependency('little_raft_node_service', little_raft_node_service_dep)
 else
-    message('little_raft_node_service is left out, because it needs libboost-dev, nlohmann-json3-dev and libcpp-httplib-dev.')
+    message('little_raft_node_service is left out, because it needs libboost-dev and nlohmann-json3-dev.')
 endif
 
 foreach adapter, database : {'little_raft_node_rocksdb': 'rocksdb', 'little_raft_node_sqlite': 'sqlite3'}
@@ -152,6 +148,6 @@ import('pkgconfig').generate(
     name: 'little_raft_node_http',
     description: 'A status page, metrics and probes for little_raft_node',
     version: meson.project_version(),
-    requires: ['little_raft_node = ' + meson.project_version(), 'cpp-httplib'],
+    requires: ['little_raft_node = ' + meson.project_version()],
     install_dir: get_option('datadir') / 'pkgconfig',
 )

@@ -2,7 +2,7 @@
 # the default since Docker 23.
 FROM debian:12-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates ccache git libc6-dev make \
-    libasio-dev libssl-dev libfmt-dev libboost-dev libcpp-httplib-dev nlohmann-json3-dev doctest-dev pkgconf
+    libasio-dev libssl-dev libfmt-dev libboost-dev nlohmann-json3-dev doctest-dev pkgconf
 # Debian's GCC and CMake are too old. The compiler's options let it use Debian's libraries.
 COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 RUN micromamba create -y -p /opt/gcc -c conda-forge gxx=16 && micromamba create -y -p /opt/cmake -c conda-forge cmake=4.4
@@ -19,7 +19,7 @@ RUN --mount=type=cache,target=/ccache export CCACHE_DIR=/ccache && system=$(unam
     cmake --build build -j 2 --target jobs
 
 FROM debian:12-slim
-RUN apt-get update && apt-get install -y --no-install-recommends libcpp-httplib0.11 libfmt9 libssl3 && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends libfmt9 libssl3 && rm -rf /var/lib/apt/lists/*
 # A new Docker volume takes its owner from this directory.
 RUN install -d -o 10001 -g 10001 /data
 # The program looks for the compiler's runtime libraries where they were at build time.

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 node_tools=(pkgconf python3.11 asio boost fmt httplib msgpack-cxx nlohmann-json openssl)
-kv_tools=(pkgconf python3.11 asio boost cli11 fmt hiredis httplib lua5.1 openssl redis-cli robin-map spdlog sqlite3)
+kv_tools=(pkgconf python3.11 asio boost cli11 fmt hiredis lua5.1 openssl redis-cli robin-map spdlog sqlite3)
 
 # What a test, label, file or directory needs beyond the tools of the header's tests. CMake lists only the tests whose packages
 # are installed, so the name alone must decide. Tools that a test needs only at run time are installed by its script or fixture.

@@ -26,6 +26,10 @@ little_raft_add_script(examples.counter_files examples tests/addons/counter_file
                        COMMAND Python3::Interpreter tests/addons/counter_files.py examples/run)
 
 # The guide's larger example under faults. Its group is its own, so that builds with sanitizers need not compile it.
+if(NOT TARGET little_raft_registry)
+    message(STATUS "The registry's tests are left out: they need cpp-httplib (libcpp-httplib-dev, pkgconf)")
+    return()
+endif()
 target_link_libraries(little_raft_registry PRIVATE little_raft_test_settings)
 set(script "${PROJECT_SOURCE_DIR}/tests/addons/registry.py")
 little_raft_find_cases(cases "${script}")

@@ -29,7 +29,6 @@ if(LITTLE_RAFT_EXTENDED_TESTS)
     little_raft_add_setup(clients "${CMAKE_CURRENT_SOURCE_DIR}/clients/install" "${PROJECT_SOURCE_DIR}/.build/kv-clients")
 endif()
 
-get_directory_property(httplib DIRECTORY ../../examples/kv DEFINITION little_raft_httplib)
 # versions.cpp runs scripts and the server's state machine in its own process.
 find_package(spdlog REQUIRED)
 get_directory_property(lua_headers DIRECTORY ../../examples/kv DEFINITION LUA_INCLUDE_DIR)
@@ -40,7 +39,7 @@ target_link_libraries(kv_test_support PUBLIC ${lua_libraries} spdlog::spdlog lit
 function(little_raft_add_kv_test name program source)
     set(group kv)
     set(run ${program} --server $<TARGET_FILE:little_raft_kv_server> --broken-disk $<TARGET_FILE:broken_disk>)
-    if((name MATCHES "^(import_|clients)" AND NOT LITTLE_RAFT_EXTENDED_TESTS) OR (name STREQUAL "metrics" AND NOT httplib))
+    if(name MATCHES "^(import_|clients)" AND NOT LITTLE_RAFT_EXTENDED_TESTS)
         return()
     elseif(name MATCHES "^clients")
         set(group clients)

@@ -11,12 +11,10 @@
 #include "dispatch.hpp"
 #include "forward_inbox.hpp"
 #include "little_raft/node/cluster/driver.hpp"
+#include "little_raft/node/operations/http_responder.hpp"
 #include "little_raft/node/operations/operator_ports.hpp"
 #include "metrics.hpp"
 #include "shell_commands.hpp"
-#ifndef KV_WITHOUT_HTTP
-#include "little_raft/node/operations/http_responder.hpp"
-#endif
 
 namespace kv {
 
@@ -160,14 +158,10 @@ class Server {
         };
         if (options_.metrics_port == 0)
             return {.directory = options_.directory, .on_admin = on_admin};
-#ifdef KV_WITHOUT_HTTP
-        throw std::runtime_error("--metrics-port needs a kv_server built with cpp-httplib");
-#else
         return {.directory = options_.directory,
                 .on_admin = on_admin,
                 .http = node::Address{options_.metrics_bind, options_.metrics_port},
-                .on_http = node::detail::http_handler(metrics_prefix)};
-#endif
+                .on_http = node::detail::HttpResponder(metrics_prefix)};
     }
 
     void complete_report(node::detail::Report& report) {

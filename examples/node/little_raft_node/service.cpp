@@ -49,7 +49,7 @@ struct Front::Parts {
         certificates.emplace(CertificateWatcher::Options{
             files.files(), ClientTlsOptions::make_context_without_files, false, log});
         tls = files.make_context();
-        options.on_http = [this, respond = http_handler(node_metrics_prefix)](
+        options.on_http = [this, respond = HttpResponder(node_metrics_prefix)](
                               std::string_view request, Report report) {
             report.own_metrics += metrics.text();
             return respond(request, report);

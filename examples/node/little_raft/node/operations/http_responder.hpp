@@ -1,14 +1,15 @@
-// What the HTTP port serves. This is the only file that needs cpp-httplib.
-//
-// The library parses requests and writes responses, but it does not get the sockets: it would give
-// each connection a thread of its pool, so a few slow clients could starve the liveness probe.
+// What the HTTP port serves. The parser of Boost.Beast reads the request line.
 #ifndef LITTLE_RAFT_NODE_HTTP_RESPONDER_HPP
 #define LITTLE_RAFT_NODE_HTTP_RESPONDER_HPP
 
-#include <httplib.h>
+#if !__has_include(<boost/beast/http/parser.hpp>)
+#error "the monitoring port needs the headers of Boost.Beast (libboost-dev on Debian)"
+#endif
 
-#include <cstdlib>
-#include <mutex>
+#include <utility>  // Boost 1.74 needs it first.
+// The other includes must follow.
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
 
 #include "metrics.hpp"
 #include "status.hpp"
@@ -17,118 +18,79 @@
 namespace little_raft::node::detail {
 
 /// Answers a request from a report alone, and changes nothing in the replica. Requests are served
-/// in the thread of the operator's ports.
-class HttpResponder : httplib::Server {
+/// in the thread of the operator's ports, which closes the connection after each response.
+class HttpResponder {
  public:
     explicit HttpResponder(std::string metrics_prefix)
-        : metrics_prefix_(std::move(metrics_prefix)) {
-        set_default_headers({{"Cache-Control", "no-store"},
-                             {"X-Content-Type-Options", "nosniff"},
-                             {"Content-Security-Policy",
-                              "default-src 'none'; script-src 'self'; style-src 'self'; "
-                              "connect-src 'self'; img-src data:"}});
-        set_pre_routing_handler(
-            [this](const httplib::Request& request, httplib::Response& response) {
-                route(request, response);
-                return HandlerResponse::Handled;
-            });
-    }
+        : metrics_prefix_(std::move(metrics_prefix)) {}
 
-    /// Calls must not overlap, because route() finds the report in a member.
-    std::string respond(std::string_view request, const Report& report) {
-        report_ = &report;
-        const std::string shortened = without_headers(request);
-        httplib::detail::BufferStream stream;  // The response is appended to the request.
-        stream.write(shortened.data(), shortened.size());
-        process(*this, stream);
-        return stream.get_buffer().substr(shortened.size());
+    /// No header field affects the response, so the parser gets only the request line.
+    std::string operator()(std::string_view request, const Report& report) const {
+        if (request.find("\r\n\r\n") == request.npos)
+            return text_of({Status::bad_request, "The request is too long.\n"});
+        const std::string line = std::string(request.substr(0, request.find("\r\n"))) + "\r\n\r\n";
+        boost::beast::http::request_parser<boost::beast::http::empty_body> parser;
+        boost::system::error_code error;
+        parser.put(boost::asio::buffer(line), error);
+        if (error) return text_of({Status::bad_request, "The request is malformed.\n"});
+
+        const Verb method = parser.get().method();
+        if (method != Verb::get && method != Verb::head)
+            return text_of({Status::method_not_allowed, "This port is read-only.\n"});
+        const std::string target(parser.get().target());
+        return text_of(page_at(target.substr(0, target.find('?')), report), method == Verb::get);
     }
 
  private:
-    static constexpr const char* plain_text = "text/plain; charset=utf-8";
+    using Status = boost::beast::http::status;
+    using Verb = boost::beast::http::verb;
 
-    /// Safety: the library parses a Range with std::regex, which overflows a stack of 2 MiB. Ranges
-    /// and compression would also let a small request cause much work.
-    static std::string without_headers(std::string_view request) {
-        const std::size_t line_end = request.find('\n');
-        if (line_end == request.npos) return std::string(request);
-        const bool is_whole = request.find("\r\n\r\n") != request.npos;
-        return std::string(request.substr(0, line_end + 1)) + (is_whole ? "\r\n" : "");
-    }
+    struct Page {
+        Status status;
+        std::string body;
+        std::string_view type = "text/plain; charset=utf-8";
+    };
 
-    /// Later versions of the library also take the connection's addresses.
-    static void process(auto& self, httplib::Stream& stream) {
-        bool is_closed = false;
-        if constexpr (requires { self.process_request(stream, true, is_closed, nullptr); })
-            self.process_request(stream, true, is_closed, nullptr);
-        else
-            self.process_request(stream, "", 0, "", 0, true, is_closed, nullptr);
-    }
-
-    void route(const httplib::Request& request, httplib::Response& response) const {
-        auto reply = [&](int status, std::string_view body, const char* type) {
-            response.status = status;
-            response.set_content(body.data(), body.size(), type);
+    Page page_at(std::string_view path, const Report& report) const {
+        const auto ok = [](std::string_view body, std::string_view type) {
+            return Page{Status::ok, std::string(body), type};
         };
-        auto reply_to_probe = [&](const std::string& problem) {
-            reply(problem.empty() ? 200 : 503, (problem.empty() ? "ok" : problem) + "\n",
-                  plain_text);
-        };
-        const std::string& path = request.path;
-        if (request.method != "GET" && request.method != "HEAD") {
-            response.set_header("Allow", "GET, HEAD");
-            return reply(405, "This port is read-only.\n", plain_text);
-        }
-        if (path == "/live") return reply_to_probe(why_not_live(*report_));
-        if (path == "/ready") return reply_to_probe(why_not_ready(*report_));
+        if (path == "/live") return probe(why_not_live(report));
+        if (path == "/ready") return probe(why_not_ready(report));
         if (path == "/metrics")
-            return reply(200, metrics_text(*report_, metrics_prefix_),
-                         "text/plain; version=0.0.4; charset=utf-8");
-        if (path == "/status") return reply(200, status_json(*report_).text(), "application/json");
-        if (path == "/history")
-            return reply(200, history_json(*report_).text(), "application/json");
-        if (path == "/") return reply(200, status_page::html, "text/html; charset=utf-8");
-        if (path == "/page.css") return reply(200, status_page::style, "text/css; charset=utf-8");
-        if (path == "/page.js")
-            return reply(200, status_page::script, "text/javascript; charset=utf-8");
-        reply(404, "Not found. This port serves /, /status, /metrics, /live and /ready.\n",
-              plain_text);
+            return ok(metrics_text(report, metrics_prefix_),
+                      "text/plain; version=0.0.4; charset=utf-8");
+        if (path == "/status") return ok(status_json(report).text(), "application/json");
+        if (path == "/history") return ok(history_json(report).text(), "application/json");
+        if (path == "/") return ok(status_page::html, "text/html; charset=utf-8");
+        if (path == "/page.css") return ok(status_page::style, "text/css; charset=utf-8");
+        if (path == "/page.js") return ok(status_page::script, "text/javascript; charset=utf-8");
+        return {Status::not_found,
+                "Not found. This port serves /, /status, /metrics, /live and /ready.\n"};
+    }
+
+    static Page probe(const std::string& problem) {
+        if (problem.empty()) return {Status::ok, "ok\n"};
+        return {Status::service_unavailable, problem + "\n"};
+    }
+
+    static std::string text_of(const Page& page, bool has_body = true) {
+        return fmt::format(
+            "HTTP/1.1 {} {}\r\n"
+            "Allow: GET, HEAD\r\n"
+            "Cache-Control: no-store\r\n"
+            "Connection: close\r\n"
+            "Content-Length: {}\r\n"
+            "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+            "connect-src 'self'; img-src data:\r\n"
+            "Content-Type: {}\r\n"
+            "X-Content-Type-Options: nosniff\r\n\r\n{}",
+            static_cast<unsigned>(page.status), std::string(obsolete_reason(page.status)),
+            page.body.size(), page.type, has_body ? std::string_view(page.body) : "");
     }
 
     std::string metrics_prefix_;
-    const Report* report_ = nullptr;
 };
-
-/// Safety: the library creates static objects at its first request. At exit they are destroyed
-/// before a global Node, whose thread still serves. This closes just before that, and is never
-/// destroyed itself.
-struct HttpLibraryGate {
-    std::mutex mutex;
-    bool is_open = true;
-
-    static HttpLibraryGate& get() {
-        static HttpLibraryGate* const gate = [] {
-            HttpResponder("").respond("GET / HTTP/1.1\r\n\r\n", Report{});
-            std::atexit([] {
-                const std::lock_guard lock(get().mutex);
-                get().is_open = false;
-            });
-            return new HttpLibraryGate;
-        }();
-        return *gate;
-    }
-};
-
-/// Makes an OperatorPortOptions::on_http. Each call has a responder of its own, so copies of the
-/// result can serve several replicas. While the process exits, connections are closed without a
-/// response.
-inline auto http_handler(std::string metrics_prefix) {
-    return [prefix = std::move(metrics_prefix), gate = &HttpLibraryGate::get()](
-               std::string_view request, const Report& report) {
-        const std::lock_guard lock(gate->mutex);
-        return gate->is_open ? HttpResponder(prefix).respond(request, report) : std::string();
-    };
-}
 
 }  // namespace little_raft::node::detail
 

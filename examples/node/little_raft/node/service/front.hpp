@@ -1,5 +1,5 @@
 // All of a NodeService that does not depend on the user's types. little_raft_node/service.cpp
-// defines it, so users' files include no Boost, Asio, OpenSSL or cpp-httplib.
+// defines it, so users' files include no Boost, Asio or OpenSSL.
 #ifndef LITTLE_RAFT_NODE_SERVICE_FRONT_HPP
 #define LITTLE_RAFT_NODE_SERVICE_FRONT_HPP
 
