@@ -54,9 +54,10 @@ struct Generator {
         if (spoils()) return once_in(2) ? "a\xff" : "\xed\xa0\x80";
         if (once_in(3)) return std::to_string(draw_integer<std::int64_t>());
         std::string drawn;
-        while (once_in(2))
-            little_raft::node::detail::append_utf8(
-                drawn, static_cast<char32_t>(draw_bits() % (once_in(2) ? 0xd800 : 128)));
+        while (once_in(2)) {
+            const auto code = draw_bits() % (once_in(2) ? 0xd800 : 128);
+            drawn += nlohmann::json::parse(fmt::format(R"("\u{:04x}")", code)).get<std::string>();
+        }
         return drawn;
     }
 

@@ -27,7 +27,7 @@ jobs:
       - name: Install the packages
         run: |
           sudo apt-get update
-          sudo apt-get install -y libasio-dev libboost-dev libssl-dev libfmt-dev nlohmann-json3-dev doctest-dev pkgconf
+          sudo apt-get install -y libasio-dev libboost-dev libssl-dev libfmt-dev nlohmann-json3-dev doctest-dev
 
       - name: Build
         run: |
