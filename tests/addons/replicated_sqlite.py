@@ -72,7 +72,8 @@ def mistakes(data):
         assert answer.startswith("error: "), (line, answer)
     text = "\u00e4\u20ac\U0001f600"
     assert run(data, f"SELECT n, ? FROM t\t{text}", encoding="utf-8-sig") == [f"1\t{text}", "ok"]
-    refused = subprocess.run([PROGRAM, data], input="DELETE FROM t".encode("utf-16"), capture_output=True, timeout=300, check=False)
+    wide = "DELETE FROM t".encode("utf-16")
+    refused = subprocess.run([PROGRAM, data], input=wide, capture_output=True, timeout=300, check=False)
     assert refused.returncode == 2 and b"save it as UTF-8" in refused.stderr and not refused.stdout, refused
 
     (data / "2" / "log").unlink()
