@@ -16,6 +16,7 @@ std::vector<std::string> Cluster::command_of(std::size_t i, const std::filesyste
     if (std::count(command.begin(), command.end(), "--auto-join") == 0)
         by_default("--id", std::to_string(i + 1));
     if (options_.forwards) command.emplace_back("--forward-writes");
+    if (options_.wire) command.emplace_back("--allow-no-password");
     by_default("--bind", client_address(i).host);
     by_default("--write-timeout", std::to_string(patience.count()));
     if (options_.keeps_leader) by_default("--election-timeout", endless_timeout);

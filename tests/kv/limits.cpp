@@ -410,7 +410,15 @@ std::vector<Mistake> mistakes_in(const std::filesystem::path& directory) {
          "file"},
         {with({"--heartbeat", "5000", "--bootstrap", one}), 2, "--election-timeout"},
         {with({"--lease-drift", "500", "--bootstrap", one}), 2, "--election-timeout"},
-        {with({"--bind", "192.0.2.1", "--bootstrap", one}), 1, "assign"}};
+        {with({"--bootstrap", "1=0.0.0.0:7001"}), 2, "wildcard"},
+        {with({"--join", "--address", "[::]:7001"}), 2, "wildcard"},
+        {with({"--move", "1=0.0.0.0:7001"}), 2, "wildcard"},
+        {with({"--bootstrap", "1='127.0.0.1:7001'"}), 2, "without quotes"},
+        {with({"--bind", "192.0.2.1", "--bootstrap", one}), 2, "--allow-no-password"},
+        {with({"--bind", "192.0.2.1", "--requirepass", "", "--bootstrap", one}), 2,
+         "--allow-no-password"},
+        {with({"--bind", "192.0.2.1", "--requirepass", "word", "--bootstrap", one}), 1, "assign"},
+        {with({"--bind", "192.0.2.1", "--allow-no-password", "--bootstrap", one}), 1, "assign"}};
 }
 
 }  // namespace

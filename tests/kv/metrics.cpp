@@ -70,7 +70,18 @@ TEST_CASE("admin_from_a_shell") {
     const std::string backup = cluster.files() / "backup", restored = cluster.files() / "restored";
     check_ran(admin(cluster, 1, {"backup", cluster.directory(1) / "snapshot"}), 1, "outside");
     check_ran(admin(cluster, 1, {"backup", backup + "/nowhere"}), 1, "No such file");
+    check_ran(admin(cluster, 1, {"backup", "-"}), 2, "standard output");
     check_ran(admin(cluster, 1, {"backup", backup}), 0, "ok");
+    // The removed replica's data is stale, so it must not replace that backup.
+    check_ran(admin(cluster, 0, {"backup", backup}), 3, "");
+    CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).starts_with("-TRYAGAIN "));
+    const std::string packed = backup + ".packed";
+    for (const std::string& head : {std::string("\x1f\x8b"), std::string(257, 'x') + "ustar"}) {
+        std::ofstream(packed) << head << std::string(100, 'x');
+        check_ran(run_command({settings.server, "--id", "9", "--dir", restored, "--restore", packed,
+                               "--address", cluster.full_address(0)}),
+                  1, "unpack it");
+    }
     check_ran(run_command({settings.server, "--id", "9", "--dir", restored, "--restore", backup,
                            "--address", cluster.full_address(0)}),
               0, " 1 keys");

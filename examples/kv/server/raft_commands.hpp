@@ -2,7 +2,7 @@
 #ifndef KV_RAFT_COMMANDS_HPP
 #define KV_RAFT_COMMANDS_HPP
 
-#include "../machine/backup.hpp"
+#include "backup.hpp"
 #include "changes.hpp"
 #include "writes.hpp"
 
@@ -19,16 +19,23 @@ class RaftCommands {
           connections_(connections),
           responder_(responder) {}
 
+    /// The client's later writes wait as they do behind a read, so the backup does not have them.
     void take_backup(const std::shared_ptr<Client>& client) {
         std::uint64_t slot = client->open_slot();
-        auto ended = [this, client, slot](std::string_view error) {
+        ++client->reads;
+        auto release = [this, client, is_held = std::make_shared<bool>(true)] {
             if (!client->is_open) return;
-            client->fill(slot, error.empty() ? bulk_reply(backup_.path()) : error_reply(error));
+            if (std::exchange(*is_held, false)) --client->reads;
             connections_.mark_dirty(client);
         };
-        const std::string refusal =
-            backup_.begin(server_.status, server_.view.membership(), server_.machine, ended);
-        if (!refusal.empty()) ended(refusal);
+        auto ended = [this, client, slot, release](const node::detail::Outcome& outcome) {
+            if (!client->is_open) return;
+            const bool is_done = outcome.kind == node::detail::Outcome::done;
+            client->fill(slot, is_done ? bulk_reply(backup_.own_path())
+                                       : error_reply(Changes::error_of(outcome)));
+            release();
+        };
+        backup_.begin(std::nullopt, ended, release);
     }
 
     /// What takes its time: another membership, or another leader.

@@ -122,11 +122,13 @@ class Server {
     bool takes_read_back(const Machine::Read& read) {
         if (read.ticket == monitor_ticket) monitor_.on_read();
         if (read.ticket == Forwarder::barrier_ticket) forwarder_.on_barrier(true);
+        if (read.ticket == Backup::read_ticket) backup_.on_read(true);
         return reads_.takes_back(read);
     }
 
     bool takes_abandoned_read_back(const Machine::Read& read) {
         if (read.ticket == Forwarder::barrier_ticket) forwarder_.on_barrier(false);
+        if (read.ticket == Backup::read_ticket) backup_.on_read(false);
         return reads_.takes_back_abandoned(read);
     }
 
@@ -174,7 +176,7 @@ class Server {
         dispatcher_.count_waiters();
         if (machine_.snapshot_failures().age(Clock::now()) > Clock::duration{})
             report.snapshots.push_back({node::detail::SnapshotActivity::saving});
-        if (shell_.writes_backup())
+        if (backup_.is_writing())
             report.snapshots.push_back({node::detail::SnapshotActivity::backup});
         for (std::uint64_t writes : context_.figures.writes_ended) report.commands += writes;
         if (options_.metrics_port > 0)
@@ -234,7 +236,7 @@ class Server {
         writes_.expire(now);
         context_.needs_poll |= machine_.advance();
         context_.needs_poll |= backup_.advance();
-        context_.needs_poll |= shell_.advance(now);
+        shell_.advance(now);
         connections_.flush_all();
         return context_.needs_poll ? now : now + writes_.longest_pause();
     }
@@ -260,7 +262,6 @@ class Server {
         connections_.flush_all();
         fault.empty() ? exit_at_signals<0>() : exit_at_signals<1>();
         backup_.stop();
-        shell_.stop();
         machine_.stop();
         driver_.stop_reading();
         if (fault.empty()) spdlog::info("stopped");
@@ -312,7 +313,7 @@ class Server {
                              },
                              [this] { kept_reads_due_ = context_.needs_poll = true; }};
     Changes changes_{driver_.administration().members, driver_.administration().transfer};
-    Backup backup_{options_.directory};
+    Backup backup_{context_};
     Responder responder_{connections_, [this](Client& client, const std::string& reply) {
                              return dispatcher_.complete(client, reply);
                          }};
@@ -324,7 +325,7 @@ class Server {
     Reads reads_{context_, leader_wait_, responder_};
     RaftCommands raft_{context_, changes_, backup_, connections_, responder_};
     Dispatcher dispatcher_{context_, connections_, writes_, forwarder_, reads_, raft_, responder_};
-    ShellCommands shell_{context_, changes_};
+    ShellCommands shell_{context_, changes_, backup_};
 };
 
 }  // namespace kv

@@ -2,10 +2,10 @@
 #ifndef KV_SHELL_COMMANDS_HPP
 #define KV_SHELL_COMMANDS_HPP
 
+#include "backup.hpp"
 #include "changes.hpp"
 #include "context.hpp"
 #include "little_raft/node/operations/admin_command.hpp"
-#include "little_raft/node/storage/backup_target.hpp"
 
 namespace kv {
 
@@ -14,8 +14,8 @@ class ShellCommands {
     using Asked = node::detail::AdminCommand;
 
     /// All of these outlive it.
-    ShellCommands(const ServerContext& server, Changes& changes)
-        : server_(server), changes_(changes) {}
+    ShellCommands(const ServerContext& server, Changes& changes, Backup& backup)
+        : server_(server), changes_(changes), backup_(backup) {}
 
     void begin(const Asked& command, Time now, node::detail::OnOutcome ended) {
         if (command.verb == Asked::verify)
@@ -26,7 +26,7 @@ class ShellCommands {
         if (command.verb == Asked::snapshot)
             return ended({node::detail::Outcome::refused,
                           "kv_server takes snapshots only when they are due"});
-        if (command.verb == Asked::backup) return begin_backup(command.file, std::move(ended));
+        if (command.verb == Asked::backup) return backup_.begin(command.file, std::move(ended));
         if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
             return ended({});
         if (!server_.status.leader)
@@ -36,8 +36,8 @@ class ShellCommands {
         begin_change(command, now, std::move(ended));
     }
 
-    /// Called in each turn of the loop. True: the next turn should come at once.
-    bool advance(Time now) {
+    /// Called in each turn of the loop.
+    void advance(Time now) {
         std::erase_if(transfers_, [&](const Transfer& transfer) {
             const bool is_done = server_.status.leader == transfer.to;
             if (is_done) transfer.ended({});
@@ -46,13 +46,7 @@ class ShellCommands {
                     {node::detail::Outcome::unknown, "that replica has not become the leader yet"});
             return is_done || now >= transfer.deadline;
         });
-        return backup_ended_ && advance_backup();
     }
-
-    bool writes_backup() const { return backup_ended_ != nullptr; }
-
-    /// Gives up a backup that is being written.
-    void stop() { saver_.stop(); }
 
  private:
     static constexpr int timeouts_per_transfer = 4;
@@ -85,40 +79,10 @@ class ShellCommands {
         });
     }
 
-    void begin_backup(const std::string& file, node::detail::OnOutcome ended) {
-        if (backup_ended_)
-            return ended({node::detail::Outcome::try_again, "another backup is being written"});
-        if (server_.status.last_applied.value == 0)
-            return ended({node::detail::Outcome::try_again, "there is nothing to save yet"});
-        if (server_.machine.is_loading())
-            return ended({node::detail::Outcome::try_again,
-                          "this replica is loading its leader's snapshot"});
-        const std::string refusal = node::detail::refusal_of_backup<node::detail::PosixDisk>(
-            {file}, server_.options.directory);
-        if (!refusal.empty()) return ended({node::detail::Outcome::refused, refusal});
-        backup_ended_ = std::move(ended);
-        const node::detail::SnapshotHead<Membership> head{
-            {server_.status.term, server_.status.last_applied}, server_.view.membership()};
-        auto draft = std::make_shared<Saver::Draft>(file, head);
-        draft->set_replica_directory(server_.options.directory);
-        draft->create_exclusively();
-        server_.machine.begin_backup(saver_, std::move(draft));
-    }
-
-    bool advance_backup() {
-        try {
-            if (saver_.take_result()) std::exchange(backup_ended_, nullptr)({});
-        } catch (const std::exception& error) {
-            std::exchange(backup_ended_, nullptr)({node::detail::Outcome::refused, error.what()});
-        }
-        return saver_.advance();
-    }
-
     const ServerContext& server_;
     Changes& changes_;
+    Backup& backup_;
     std::vector<Transfer> transfers_;
-    node::detail::OnOutcome backup_ended_;  // None: no backup is being written.
-    Saver saver_{"writing a backup"};
 };
 
 }  // namespace kv

@@ -125,6 +125,7 @@ TEST_CASE("options_are_refused_just_beyond_their_limits") {
         {"--lease-drift 500", "--lease-drift must be below"},
         {"--members 0=a:1", "expects ID=HOST:PORT"},
         {"--members 1", "expects ID=HOST:PORT"},
+        {"--members 1='a:1',2='b:1'", "1='a:1',2='b:1'"},
         {"--members ,", "requires ID=HOST:PORT"},
         {"--members 1=a:1 2=[a]:1", "two members have the address"},
         {"--members 2=a:1", "does not include replica 1"},

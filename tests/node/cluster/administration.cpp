@@ -742,3 +742,26 @@ TEST_CASE("outcomes_of_a_transfer_that_cannot_begin") {
     CHECK(leader.admin.is_idle());
     CHECK(!leader.view.get_pending_transfer());
 }
+
+TEST_CASE("addition_of_a_wildcard_address_is_refused") {
+    Leader leader;
+    leader.add({{4}, "0.0.0.0:7000"}, leader.first);
+    CHECK(leader.first.is("refused", "--bind"));
+}
+
+TEST_CASE("transfer_is_not_done_during_an_automatic_one_to_another_replica") {
+    Leader leader;
+    leader.admin.transfer.automatic_target = [](Time) { return ReplicaId{3}; };
+    CHECK(leader.admin.transfer.stay(leader.now).kind == Outcome::try_again);
+    leader.transfer(2, leader.first);
+    leader.now += 1ms;
+    leader.respond(2);
+    CHECK(!leader.advance());
+    CHECK(leader.first.is("try_again", "automatic transfer"));
+    CHECK(!leader.view.get_pending_transfer());
+    leader.transfer(3, leader.second);
+    leader.now += 1ms;
+    leader.respond(3);
+    CHECK(leader.advance());
+    CHECK(leader.second.kind == "done");
+}

@@ -165,8 +165,12 @@ TEST_CASE("request_for_a_transfer_is_refused_only_if_no_attempt_has_begun") {
 TEST_CASE("request_for_a_transfer_to_the_leader_reaches_the_leader") {
     Requesting replica;
     replica.ask(Call::transfer, {{2}}, replica.first);
-    CHECK(replica.first.kind == "done");
     CHECK(replica.sent.size() == 1);
+    replica.reply(0, {Outcome::try_again});  // It is handing over.
+    CHECK(replica.first.is_open());
+    replica.advance(100ms);
+    replica.reply(1, {});
+    CHECK(replica.first.kind == "done");
     replica.status.leader = ReplicaId{1};
     ReplicaId chosen;
     replica.administration.transfer.on_transfer = [&](ReplicaId id, Time) { chosen = id; };

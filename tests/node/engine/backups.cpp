@@ -167,6 +167,14 @@ TEST_CASE("backup_follows_another_however_that_has_ended") {
     SUBCASE("the machine throws") {
         site.failure = std::make_exception_ptr(std::runtime_error(words = "no save"));
     }
+    SUBCASE("the forked child is lost") {
+        site.failure = std::make_exception_ptr(ForkedChild::Lost(words = "killed"));
+        kind = "not_done";
+    }
+    SUBCASE("memory runs out") {
+        site.failure = std::make_exception_ptr(std::bad_alloc());
+        kind = "not_done";
+    }
     SUBCASE("the machine throws what is no exception") {
         site.failure = std::make_exception_ptr(7);
     }

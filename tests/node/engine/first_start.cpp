@@ -26,3 +26,20 @@ TEST_CASE("first_start_needs_init_unless_all_members_are_on_loopback") {
                                                      [] {});
     for (const char* host : beyond) CHECK_NOTHROW(start_beside(host));
 }
+
+TEST_CASE("wildcard_address_is_refused_unless_the_directory_has_it_already") {
+    using namespace part_tests;
+    const SimulatedProcess process;
+    NodeOptions options{.id = {1}, .directory = "/data", .on_event = {}};
+    options.members = {{{1}, options.address = "127.0.0.1:1"}};
+    StorageOptions earlier = storage_options<SimulatedDisk>(options);
+    for (const char* address : {"[::]:1", "[::ffff:0.0.0.0]:1", "0:1", "0.0.0.0:1"}) {
+        options.members = {{{1}, options.address = address}};
+        CHECK_THROWS_WITH(storage_options<SimulatedDisk>(options), doctest::Contains("--bind"));
+    }
+    earlier.start = {options.address, options.members};
+    DiskStorage<Proposal, Membership, SimulatedDisk>(earlier, [] {});
+    CHECK_NOTHROW(storage_options<SimulatedDisk>(options));
+    options.moves = options.members;
+    CHECK_THROWS_WITH(storage_options<SimulatedDisk>(options), doctest::Contains("--bind"));
+}

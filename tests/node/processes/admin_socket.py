@@ -112,12 +112,12 @@ def test_admin_verify(c):
 
 def test_admin_shows_a_backup(c):
     c.be_patient()
-    c.broken_disks = True
+    c.broken_disks, c.broken_directory = True, os.path.abspath("backups")
     c.start(1, c.members([1])).insist("append word")
     wait_until_ready("data1")
-    os.mkdir("data1/backups")
+    os.mkdir("backups")
     pathlib.Path("control1/hang").touch()
-    backup = Process([SERVICE, "--dir", "data1", "--admin", "backup", "data1/backups/file"], stderr=subprocess.STDOUT)
+    backup = Process([SERVICE, "--dir", "data1", "--admin", "backup", "backups/file"], stderr=subprocess.STDOUT)
     assert any("waiting: writing a backup" in line for line in iter(backup.read_line, ""))
     assert [work["activity"] for work in status_of(1)["snapshots"]] == ["backup"]
     os.remove("control1/hang")

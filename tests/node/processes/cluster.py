@@ -102,6 +102,7 @@ class Cluster(dict):
     def __init__(self):
         self.network = reserve_network()
         self.all, self.broken_disks, self.proxied = [], False, False
+        self.broken_directory = None  # An absolute path, whose disk breaks instead of the data directory's.
         self.cut, self.overheard = set(), bytearray()
         self.forgotten_before = 0  # Older connections stay open, and nothing passes on them.
         self.election_timeout, self.timeout, self.change_timeout = "300", "1500", "3000"
@@ -126,7 +127,7 @@ class Cluster(dict):
         if self.proxied:
             arguments += ["--bind", f"{self.network}.{100 + i}"]
         os.makedirs(f"control{i}", exist_ok=True)
-        disk = {"LD_PRELOAD": BROKEN_DISK, "KV_BROKEN_DISK": directory,
+        disk = {"LD_PRELOAD": BROKEN_DISK, "KV_BROKEN_DISK": self.broken_directory or directory,
                 "KV_BROKEN_DISK_CONTROL": f"control{i}"}
         self[i] = Replica(arguments, disk if self.broken_disks else None)
         self.all.append(self[i])

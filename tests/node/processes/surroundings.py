@@ -94,7 +94,8 @@ def test_backup_targets(c):
     os.link(precious, "kept.new")
     os.link(precious, "kept.types.new")
     os.mkdir("data1/backups")
-    for target in "kept", "kept", "data1/backups/kept", "data1/../beside":
+    assert "outside the replica's data directory" in replica.ask("backup data1/backups/kept")
+    for target in "kept", "kept", "data1/../beside":
         assert replica.ask(f"backup {target}") == "ok"
         assert os.stat(target).st_mode & 0o777 == 0o600
     assert precious.read_text() == "untouched"

@@ -142,6 +142,18 @@ TEST_CASE("storage_lock_error") {
     CHECK_THROWS_AS(File(scratch.path, O_PATH).lock(), DiskError);  // It is not "in use".
 }
 
+TEST_CASE("real_directory_lock_waits_for_a_holder_that_is_about_to_end") {
+    using little_raft::node::detail::BasicDirectoryLock;
+    static std::optional<BasicDirectoryLock<PosixDisk>> held;
+    struct ReleasingDisk : PosixDisk {
+        static void sleep_for(little_raft::Duration) { held.reset(); }
+    };
+    const Scratch scratch;
+    held.emplace(scratch.path);
+    CHECK_NOTHROW(BasicDirectoryLock<ReleasingDisk>{scratch.path});
+    CHECK(!held);
+}
+
 TEST_CASE("real_directory_stays_locked_without_its_lock_file") {
     using little_raft::node::detail::DirectoryLock;
     Scratch scratch;
@@ -231,7 +243,10 @@ TEST_CASE("backup_target_is_a_regular_file_outside_the_replica") {
         {"new", ""},
         {"old", ""},
         {"checkpoint-2/file", ""},
-        {"data/mine/file", ""},
+        {"data/../file", ""},
+        {"deep/../file", "must be written outside"},
+        {"data/mine/file", "must be written outside"},
+        {"data/not/there/file", "must be written outside"},
         {"data/file", "must be written outside"},
         {"data/state/file", "must be written outside"},
         {"deep/file", "must be written outside"},

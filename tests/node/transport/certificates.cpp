@@ -253,3 +253,15 @@ TEST_CASE("certificate_watcher_has_nothing_to_do_without_a_certificate") {
     CHECK(!watcher.valid_until());
     CHECK(io.run() == 0);
 }
+
+TEST_CASE("key_with_a_passphrase_is_refused_without_a_prompt") {
+    const Issued own("replica", {.is_authority = true});
+    const WrittenFiles written({&own}, {&own});
+    {
+        const std::shared_ptr<BIO> file(BIO_new_file(written.files.key.c_str(), "w"), BIO_free);
+        char passphrase[] = "sesame";
+        REQUIRE(PEM_write_bio_PrivateKey(file.get(), own.key.get(), EVP_aes_256_cbc(), nullptr, 0,
+                                         nullptr, passphrase) == 1);
+    }
+    CHECK_THROWS_WITH(written.load(), doctest::Contains("remove its passphrase"));
+}

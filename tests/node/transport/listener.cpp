@@ -59,6 +59,23 @@ struct Listening : OwnEndpoint {
 
 }  // namespace
 
+TEST_CASE("listener_beyond_loopback_needs_authentication_or_an_opt_out") {
+    const auto listen = [](const char* bind, const char* ca, bool allows) {
+        const Listening one([&](TransportOptions<>& options) {
+            options.bind = bind;
+            options.secret.clear();
+            options.tls_ca = ca;
+            options.allow_unauthenticated = allows;
+        });
+    };
+    for (const char* bind : {"127.0.0.2", "::1"}) CHECK_NOTHROW(listen(bind, "", false));
+    for (const char* bind : {"", "0.0.0.0", "::", "192.0.2.1"}) {
+        CHECK_THROWS_WITH(listen(bind, "", false), doctest::Contains("allow_unauthenticated"));
+        CHECK_NOTHROW(listen(bind, "ca", false));
+        CHECK_NOTHROW(listen(bind, "", true));
+    }
+}
+
 TEST_CASE("listener_binds_to_the_port_of_its_address_unless_it_has_another") {
     CHECK(Listening().script.listens_at == "127.0.0.1:7000");
     const Listening behind_proxy([](TransportOptions<>& options) {

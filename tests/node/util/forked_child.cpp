@@ -10,6 +10,8 @@
 #include <fstream>
 #include <optional>
 
+#include "tests/node/fixtures/scratch.hpp"
+
 namespace {
 
 using little_raft::node::detail::ForkedChild;
@@ -100,7 +102,28 @@ TEST_CASE("forked_child_keeps_no_descriptor_and_runs_no_handler") {
     CHECK(std::distance(std::filesystem::directory_iterator(process + "/fd"), {}) == 1);
     int oom_score = 0;
     std::ifstream(process + "/oom_score_adj") >> oom_score;
-    CHECK(oom_score == 1000);
+    int own_score = 0;
+    std::ifstream("/proc/self/oom_score_adj") >> own_score;
+    CHECK(oom_score == (little_raft::node::detail::is_in_oom_group() ? own_score : 1000));
+}
+
+TEST_CASE("oom_group_is_found_in_the_own_cgroup_and_above_it") {
+    using little_raft::node::detail::is_in_oom_group;
+    const Scratch root;
+    const auto write = [&](const std::string& file, const char* text) {
+        std::filesystem::create_directories(std::filesystem::path(root.path + file).parent_path());
+        std::ofstream(root.path + file) << text;
+    };
+    CHECK(!is_in_oom_group(root.path));
+    write("/proc/self/cgroup", "1:memory:/other\n0::/pod/container\n");
+    write("/sys/fs/cgroup/other/memory.oom.group", "1\n");
+    for (const std::string group : {"/pod/container", "/pod", ""}) {
+        const std::string file = "/sys/fs/cgroup" + group + "/memory.oom.group";
+        write(file, "1\n");
+        CHECK(is_in_oom_group(root.path));
+        write(file, "0\n");
+        CHECK(!is_in_oom_group(root.path));
+    }
 }
 
 TEST_CASE("forked_child_dies_with_its_parent") {

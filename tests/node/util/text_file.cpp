@@ -75,7 +75,8 @@ TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {
     };
     const std::string secret(16, 's');
     CHECK(read_back(std::nullopt) == "unavailable");
-    CHECK(read_back("") == "unavailable");
+    for (const char* blank : {"", "\n", " \r\n", "\xef\xbb\xbf\r\n"})
+        CHECK(read_back(blank) == "unavailable");
     CHECK(read_back(secret.substr(1) + "\n") == "wrong");
     CHECK(read_back(secret) == secret);
     CHECK(read_back(secret + " \t\xc2\xa0\r\n") == secret);

@@ -157,14 +157,20 @@ class CommandLine {
         return true;
     }
     void take(const std::string& name, std::vector<Member>& members) {
+        import_variable(name);
+        if (!given_.contains(name)) return;
+        std::string typed;
+        for (const std::string& text : given_[name]) typed += (typed.empty() ? "" : " ") + text;
         std::vector<std::string> words;
-        if (!take_list(name, words, "ID=HOST:PORT")) return;
+        take_list(name, words, "ID=HOST:PORT");
         members.clear();
         for (const std::string& word : words) {
             std::size_t sign = word.find('=');
             std::uint64_t id = to_positive(word.substr(0, sign)).value_or(0);
             require(id > 0 && sign != word.npos,
-                    fmt::format("{} expects ID=HOST:PORT, not '{}'", name, word));
+                    fmt::format("{} expects ID=HOST:PORT without quotes or spaces inside it, "
+                                "but got '{}'",
+                                name, typed));
             members.push_back({{id}, word.substr(sign + 1)});
         }
     }

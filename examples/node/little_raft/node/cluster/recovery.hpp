@@ -32,6 +32,22 @@ inline void require_distinct_addresses(const Membership& membership) {
                             "; nothing was changed");
 }
 
+/// Whether the file has the signature of gzip, zstd, xz, bzip2, lz4, zip or tar.
+template <class Disk>
+bool is_packed(const std::string& path) {
+    constexpr std::size_t tar_signature_at = 257;
+    constexpr std::string_view tar_signature = "ustar";
+    const typename Disk::File file(path, O_RDONLY);
+    const std::uint64_t size = tar_signature_at + tar_signature.size();
+    std::string head(static_cast<std::size_t>(std::min(file.size(), size)), '\0');
+    read_exactly(file, path, 0, head);
+    for (const char* signature :
+         {"\x1f\x8b", "\x28\xb5\x2f\xfd", "\3757zXZ", "BZh", "\x04\x22\x4d\x18", "PK\3\4"})
+        if (head.starts_with(signature)) return true;
+    return head.size() == size && head.ends_with(tar_signature) &&
+           !SnapshotHead<Membership>::has_known_format(head);
+}
+
 /// Checks a backup that is to be restored to this directory.
 template <class Disk = PosixDisk>
 auto open_backup(const std::string& file, const std::string& directory, const Logger& log = {}) {
@@ -39,6 +55,8 @@ auto open_backup(const std::string& file, const std::string& directory, const Lo
         throw DiskError("there is already data in " + directory +
                         ": restore the backup to an empty directory");
     if (!Disk::exists(file)) throw DiskError("there is no file " + file);
+    if (is_packed<Disk>(file))
+        throw DiskError(file + " is compressed or an archive: unpack it, and restore the result");
     try {
         return open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);
     } catch (const DiskError& error) {

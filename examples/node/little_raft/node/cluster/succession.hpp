@@ -46,6 +46,12 @@ class Succession {
         if (to != status_.id) transport_.announce(placement_.notice());
     }
 
+    /// See LeaderTransfer::automatic_target.
+    std::optional<ReplicaId> automatic_target(Time now) const {
+        if (automatic_.term != status_.term || now >= automatic_.until) return std::nullopt;
+        return automatic_.to;
+    }
+
     /// Called before each poll. Lets an ailing leader hand over to a fitter voter. A single failed
     /// snapshot may be chance, so it is no sickness yet.
     void maybe_give_way(bool are_snapshots_sick, Time now) {
@@ -80,7 +86,7 @@ class Succession {
         const std::optional<ReplicaId> target = placement_.check(facts, now);
         transport_.announce(placement_.notice());
         prefers_other_ = placement_.yields_first_campaign(is_connected);
-        if (target) transport_.transfer_to(*target);
+        if (target) begin_transfer(*target);
         return target.has_value();
     }
 
@@ -229,8 +235,13 @@ class Succession {
         choose_heir(next, now);
     }
 
+    void begin_transfer(ReplicaId to) {
+        transport_.transfer_to(to);
+        automatic_ = {to, status_.term, Host::now() + attempt_time_};
+    }
+
     void transfer_to(ReplicaId successor) {
-        transport_.transfer_to(successor);
+        begin_transfer(successor);
         if (std::exchange(handed_over_in_, status_.term) == status_.term) return;
         transport_.logger().info("handing leadership over to replica {}", successor.value);
         wake_();
@@ -242,6 +253,11 @@ class Succession {
     const LeaderTransfer<typename Transport::View>& transfer_;
     Duration attempt_time_, stuck_after_;
     std::function<void()> wake_, cancel_transfer_;
+    struct Attempt {
+        ReplicaId to;
+        Term term;
+        Time until;
+    } automatic_ = {};
     LeaderPlacement placement_;
     bool prefers_other_ = false;
     Time refuses_since_ = never, gives_way_at_ = {};

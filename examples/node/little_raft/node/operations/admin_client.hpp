@@ -28,6 +28,10 @@ class AdminClient {
                 std::string("--admin takes ") + AdminCommand::usage +
                 "; a Node also accepts verify, snapshot and release-version");
         if (directory.empty()) throw std::invalid_argument("--admin needs --dir");
+        if (command->file == "-")
+            throw std::invalid_argument(
+                "a backup cannot go to standard output, because the replica's process writes it: "
+                "name a file");
         if (!command->has_change_timeout()) timeout.reset();
         Outcome::Kind failure = Outcome::try_again;
         try {

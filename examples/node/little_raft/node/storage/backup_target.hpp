@@ -6,17 +6,13 @@
 
 namespace little_raft::node::detail {
 
-/// Whether the file would lie below the database or a checkpoint of the replica in `directory`.
-/// The replica deletes those directories with all that they hold. Links and ".." are followed.
-inline bool is_in_database(const std::string& file, const std::string& directory) {
+/// Whether the file would lie anywhere below `directory`. Links and ".." are followed.
+inline bool is_below(const std::string& file, const std::string& directory) {
     namespace fs = std::filesystem;
     std::error_code absent;
     fs::path above = fs::weakly_canonical(fs::absolute(file, absent).parent_path(), absent);
-    for (; above.has_relative_path(); above = above.parent_path()) {
-        const bool is_checkpoint = above.filename().string().starts_with("checkpoint-") &&
-                                   PosixDisk::is_in(above, directory);
-        if (is_checkpoint || PosixDisk::is_same_file(above, directory + "/state")) return true;
-    }
+    for (; above.has_relative_path(); above = above.parent_path())
+        if (PosixDisk::is_same_file(above, directory)) return true;
     return false;
 }
 
@@ -56,7 +52,7 @@ std::string refusal_of_backup(const std::vector<std::string>& files, const std::
     for (const std::string& file : files) {
         if (Disk::is_in(file, directory)) return misplaced;
         if constexpr (RealDisk<Disk>) {
-            if (is_in_database(file, directory)) return misplaced;
+            if (is_below(file, directory)) return misplaced;
             for (const std::string& name : {file, file + ".new"})
                 if (std::string why = refusal_to_replace(name); !why.empty()) return why;
         }

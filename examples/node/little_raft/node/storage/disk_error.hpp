@@ -6,6 +6,7 @@
 #include <cstring>
 #include <stdexcept>
 #include <string>
+#include <system_error>
 
 namespace little_raft::node {
 
@@ -57,6 +58,15 @@ inline bool may_pass(const std::exception& failure) {
 inline bool is_lack_of_room(const std::exception& failure) {
     const auto* of_disk = dynamic_cast<const DiskError*>(&failure);
     return of_disk && of_disk->lacks_room();
+}
+
+/// Whether memory, a thread or a descriptor was missing, which may pass without an operator.
+inline bool is_brief_shortage(const std::exception& failure) {
+    if (const auto* of_disk = dynamic_cast<const DiskError*>(&failure))
+        return of_disk->lacks_descriptors();
+    if (const auto* of_system = dynamic_cast<const std::system_error*>(&failure))
+        return of_system->code() == std::errc::resource_unavailable_try_again;
+    return dynamic_cast<const std::bad_alloc*>(&failure) != nullptr;
 }
 
 /// Runs `work`, and returns false if no descriptor was free. The work must change nothing then.

@@ -38,7 +38,7 @@ class BasicDirectoryLock {
           file_(directory + "/lock", O_RDWR | O_CREAT) {
         // Safety: somebody may delete the file as stale, so the directory is locked too. The file
         // remains for other hosts on a network file system.
-        if (!directory_.lock() || !file_.lock())
+        if (!lock(directory_) || !lock(file_))
             throw DiskError(directory + " is in use by another process");
     }
 
@@ -46,6 +46,16 @@ class BasicDirectoryLock {
     void require_in_place() const { file_.require_in_place(); }
 
  private:
+    /// A killed replica's forked child shares its locks until that child has run.
+    static bool lock(typename Disk::File& file) {
+        constexpr std::chrono::milliseconds pause{20}, patience{RealDisk<Disk> ? 2000 : 0};
+        for (auto left = patience; !file.lock(); left -= pause) {
+            if (left < pause) return false;
+            Disk::sleep_for(pause);
+        }
+        return true;
+    }
+
     static const std::string& make(const std::string& directory) {
         Disk::make_directories(directory);
         return directory;

@@ -22,11 +22,20 @@ struct CertificateFiles {
     /// Throws an error that names the file if a file is unreadable or invalid.
     void load_into(asio::ssl::context& context) const {
         const std::string* file = nullptr;
+        // Without a callback, OpenSSL would prompt for a passphrase, and wait.
+        const auto is_encrypted = std::make_shared<bool>(false);
+        context.set_password_callback([is_encrypted](std::size_t, auto) {
+            *is_encrypted = true;
+            return std::string();
+        });
         try {
             if (!ca.empty()) context.load_verify_file(*(file = &ca));
             context.use_certificate_chain_file(*(file = &certificate));
             context.use_private_key_file(*(file = &key), asio::ssl::context::pem);
         } catch (const std::system_error& error) {
+            if (*is_encrypted)
+                throw std::runtime_error(
+                    *file + " is encrypted: remove its passphrase, for example with openssl pkey");
             if (const std::string why = why_unavailable(*file); !why.empty())
                 throw UnavailableFileError<std::runtime_error>(*file + ": " + why);
             throw std::runtime_error(*file + ": " + error.code().message());

@@ -72,6 +72,18 @@ inline HostKind kind_of_host(const std::string& host) {
     return host == "localhost" ? HostKind::loopback : HostKind::name;
 }
 
+/// Whether the host stands for all interfaces, so that other hosts cannot connect to it.
+inline bool is_wildcard(const std::string& host) {
+    if (in6_addr ip{}; inet_pton(AF_INET6, host.substr(0, host.find('%')).c_str(), &ip) == 1)
+        return IN6_IS_ADDR_UNSPECIFIED(&ip) || (IN6_IS_ADDR_V4MAPPED(&ip) && ip.s6_addr32[3] == 0);
+    in_addr ip{};
+    return inet_aton(host.c_str(), &ip) != 0 && ip.s_addr == INADDR_ANY;
+}
+
+inline constexpr const char* wildcard_refusal =
+    "other replicas cannot connect to a wildcard address such as 0.0.0.0: give the member an "
+    "address of its host, and use --bind to listen on all interfaces";
+
 }  // namespace detail
 
 }  // namespace little_raft::node

@@ -23,6 +23,8 @@
 #include <system_error>
 #include <tuple>
 
+#include "oom_group.hpp"
+
 namespace little_raft::node::detail {
 
 /// The child has only the thread that forked, and inherits every lock that another thread held at
@@ -111,11 +113,13 @@ class ForkedChild {
 
     /// The child is born with all signals blocked, so it never runs a handler of the user's.
     static pid_t fork_into(const Work& work, int socket) {
+        // In such a group, a high score would make the whole container the preferred victim.
+        const bool dies_first = !is_in_oom_group();
         sigset_t all, before;
         ::sigfillset(&all);
         ::pthread_sigmask(SIG_SETMASK, &all, &before);
         const pid_t parent = ::getpid(), child = ::fork();
-        if (child == 0) run_child(work, socket, parent);
+        if (child == 0) run_child(work, socket, parent, dies_first);
         const int error = errno;
         ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
         if (child < 0) throw std::system_error(error, std::generic_category(), "fork");
@@ -152,8 +156,10 @@ class ForkedChild {
 
     static constexpr int socket_in_child = 3;
 
-    [[noreturn]] static void run_child(const Work& work, int socket, pid_t parent) noexcept {
+    [[noreturn]] static void run_child(const Work& work, int socket, pid_t parent,
+                                       bool dies_first) noexcept {
         if (!detach_from(parent, socket)) ::_exit(1);
+        if (dies_first) raise_oom_score();
         try {
             work([](std::uint64_t at, std::string_view bytes) { send(Kind::piece, at, bytes); });
             send(Kind::end, 0, {});
@@ -173,11 +179,14 @@ class ForkedChild {
             ::prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || ::getppid() != parent)
             return false;
         ::prctl(PR_SET_NAME, "raft snapshot");
-        // If memory runs out, the kernel should kill this process rather than the replica.
-        if (const Descriptor score(::open("/proc/self/oom_score_adj", O_WRONLY)); score.number >= 0)
-            std::ignore = ::write(score.number, "1000", 4);
         char go = 0;
         return ::recv(socket_in_child, &go, 1, 0) == 1;
+    }
+
+    /// If memory runs out, the kernel should kill this process rather than the replica.
+    static void raise_oom_score() {
+        if (const Descriptor score(::open("/proc/self/oom_score_adj", O_WRONLY)); score.number >= 0)
+            std::ignore = ::write(score.number, "1000", 4);
     }
 
     static void send(Kind kind, std::uint64_t offset, std::string_view bytes) {

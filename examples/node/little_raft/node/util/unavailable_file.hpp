@@ -8,6 +8,7 @@
 
 #include <cerrno>
 #include <string>
+#include <string_view>
 #include <system_error>
 
 namespace little_raft::node::detail {
@@ -17,13 +18,16 @@ namespace little_raft::node::detail {
 inline std::string why_unavailable(const std::string& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0) return std::generic_category().message(errno);
-    char first = 0;
-    const ssize_t count = ::pread(fd, &first, 1, 0);
+    char bytes[256];
+    const ssize_t count = ::pread(fd, bytes, sizeof bytes, 0);
     const int error = errno;
     ::close(fd);
-    if (count == 0) return "it is empty";
-    const bool is_pipe = count < 0 && error == ESPIPE;
-    return count > 0 || is_pipe ? "" : std::generic_category().message(error);
+    if (count < 0) return error == ESPIPE ? "" : std::generic_category().message(error);
+    std::string_view text(bytes, static_cast<std::size_t>(count));
+    if (text.size() == sizeof bytes) return {};
+    // A script that writes an empty variable leaves a line end, and maybe a byte-order mark.
+    if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
+    return text.find_first_not_of(" \t\r\n") == text.npos ? "it is empty" : "";
 }
 
 /// Marks an exception, which keeps the type that callers catch.
