@@ -229,6 +229,7 @@ TEST_CASE("request_waits_for_the_one_before_it_and_takes_none_of_its_replies") {
     CHECK(replica.second.is_open());
     replica.reply(1, {Outcome::refused});
     CHECK(replica.second.kind == "refused");
+    replica.reply(2, {});
     CHECK(replica.third.kind == "done");
     CHECK(replica.requests.is_idle());
 }
@@ -340,6 +341,7 @@ TEST_CASE("request_gives_an_addition_two_seconds_from_its_first_attempt") {
     CHECK(replica.second.is_open());
     replica.advance(1ms);
     CHECK(replica.named() == "442");
+    replica.reply(2, {});
     CHECK(replica.second.kind == "done");
     CHECK(replica.first.is_open());
 }
@@ -362,6 +364,7 @@ TEST_CASE("request_that_needs_an_earlier_addition_holds_back_those_behind_it") {
     }
     replica.ask(Call::remove, {{1}}, last);
     replica.advance(2s);
+    if (replica.named() == "442") replica.reply(2, {});  // The leader confirms the transfer.
     CHECK(replica.named() == expected);
     CHECK(replica.first.is_open());
     CHECK(replica.second.is_open());
