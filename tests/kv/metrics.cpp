@@ -73,8 +73,9 @@ TEST_CASE("admin_from_a_shell") {
     check_ran(admin(cluster, 1, {"backup", "-"}), 2, "standard output");
     check_ran(admin(cluster, 1, {"backup", backup}), 0, "ok");
     // The removed replica's data is stale, so it must not replace that backup.
-    check_ran(admin(cluster, 0, {"backup", backup}), 3, "");
-    CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).starts_with("-TRYAGAIN "));
+    REQUIRE(log_says(cluster, 0, "was removed"));
+    check_ran(admin(cluster, 0, {"backup", backup}), 3, "stale");
+    CHECK(Client(cluster.client_address(0)).call({"RAFT", "SNAPSHOT"}).starts_with("-TRYAGAIN "));
     const std::string packed = backup + ".packed";
     for (const std::string& head : {std::string("\x1f\x8b"), std::string(257, 'x') + "ustar"}) {
         std::ofstream(packed) << head << std::string(100, 'x');
@@ -85,6 +86,16 @@ TEST_CASE("admin_from_a_shell") {
     check_ran(run_command({settings.server, "--id", "9", "--dir", restored, "--restore", backup,
                            "--address", cluster.full_address(0)}),
               0, " 1 keys");
+}
+
+TEST_CASE("backup_needs_a_leader") {
+    Cluster cluster({.replicas = 2});
+    REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
+    cluster.process(1).kill_now();
+    CHECK(Client(cluster.client_address(0))
+              .call({"RAFT", "SNAPSHOT"})
+              .starts_with("-TRYAGAIN no leader"));
+    CHECK(!std::filesystem::exists(cluster.directory(0) / "backup"));
 }
 
 TEST_CASE("backup_keeps_links") {

@@ -38,6 +38,7 @@ class Backup {
         if (server_.machine.is_loading()) return ended({Result::try_again, loading});
         if (const std::string why = refusal_of(file); !why.empty())
             return ended({Result::refused, why});
+        if (server_.view.was_removed()) return ended({Result::try_again, explain_unconfirmed()});
         file_ = std::move(file);
         ended_ = std::move(ended);
         on_copy_ = std::move(on_copy);
