@@ -63,10 +63,7 @@ struct Front::Parts {
 
     int serve(const NodeCalls& node) {
         for (const Route& route : routes) {
-            require(route.type_hiding_caller.empty(),
-                    "the route '" + route.pattern + "' cannot fill in a caller field within " +
-                        route.type_hiding_caller +
-                        "; list every field on the path to it with LITTLE_RAFT_JSON");
+            require(route.flaw.empty(), "the route '" + route.pattern + "' " + route.flaw);
             require(access->has_callers() || !route.takes_caller,
                     "the route '" + route.pattern +
                         "' takes a caller, so the NodeService constructor needs a function that "

@@ -165,7 +165,8 @@ def test_other_hosts_need_credentials():
     for host in ("other.test:8000", "localhost.other.test", "127.0.0.1.other.test", "x.a.test"):
         for line in ("GET /note", "GET /replicas", "POST /accounts/ann?amount=1"):
             status, failure = ask_for(host, line, f"Origin: http://{host}", "X-Forwarded-Host: localhost")
-            assert status == 403 and "--allow-host" in failure["error"], host
+            assert status == 403 and f"'{host}' unless --allow-host" in failure["error"], host
+    assert Link("GET /note HTTP/1.0\r\n\r\n").outcome()[0] == 200, "a health check may send no Host"
     assert ask("GET /accounts/ann") == (200, 0)
     stop_all()
     start("--token-file", token_file("everybody"))

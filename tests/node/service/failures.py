@@ -53,6 +53,12 @@ def test_exception_of_apply_goes_only_to_the_log():
     assert (status, body["reason"]) == (422, "key_reused") and "different" in body["error"]
 
 
+def test_exception_of_apply_hides_no_other_cause():
+    start()
+    assert [ask(f"POST /choose?status={status}")[0] for status in (-1, 503)] == [422, 500]
+    wait_until(lambda: logged("a negative status") and logged("must be 2xx or 4xx"), "the log has both causes")
+
+
 def test_fault_names_no_file():
     service = start()
     poll = Link(message("GET /changes/ann?above=99999999"))

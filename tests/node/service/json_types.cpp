@@ -36,6 +36,10 @@ enum class Flags { none, read, write };
 }
 enum class Marked { low, high };
 LITTLE_RAFT_JSON_NUMBER(Marked)
+enum Bits { low_bit = 1, high_bit = 2 };
+LITTLE_RAFT_JSON_NUMBER(Bits)
+enum Priority { normal = 10, urgent = 20 };
+NLOHMANN_JSON_SERIALIZE_ENUM(Priority, {{normal, 10}, {urgent, 20}})
 
 enum class Signed : std::int8_t { lowest = -128, unknown = -1, no, yes, highest = 127 };
 enum class Byte : std::uint8_t { no, yes, highest = 255 };
@@ -394,6 +398,17 @@ struct Attachment {
     int size = 0;
 };
 LITTLE_RAFT_JSON(Attachment, size)
+/// The search must get past members that accept many initializers.
+struct Crowded {
+    web::json extra;
+    std::any cache;
+    std::optional<std::string> text;
+    std::variant<long, std::string> id;
+    std::chrono::sys_seconds time;
+    char code[3];
+    Me me;
+};
+LITTLE_RAFT_JSON(Crowded, text)
 struct Thread : HalfListed {
     std::vector<Thread> replies;
     std::any cache;
@@ -402,8 +417,13 @@ struct Thread : HalfListed {
 LITTLE_RAFT_JSON(Thread, listed, unlisted, replies, extra)
 
 template <class T>
-std::string hiding_type() {
-    return web::make_route<T, void>("/a").type_hiding_caller;
+std::string flaw_of() {
+    return web::make_route<T, void>("/a").flaw;
+}
+
+template <class T>
+bool hides_caller_in(const std::string& type) {
+    return flaw_of<T>().starts_with("cannot fill in a caller field within " + type + ";");
 }
 
 template <class T>
@@ -440,16 +460,34 @@ TEST_CASE("a_nested_caller_is_set") {
 }
 
 TEST_CASE("a_caller_field_that_would_stay_empty_is_found_from_the_types") {
-    CHECK(hiding_type<Unlisted>() == "Unlisted");
-    CHECK(hiding_type<std::map<int, std::optional<std::tuple<int, Unlisted>>>>() == "Unlisted");
-    CHECK(hiding_type<HalfListed>() == "HalfListed");
-    CHECK(hiding_type<InheritsUnlisted>() == "InheritsUnlisted");
-    CHECK(hiding_type<Converted<std::vector<Me>>>() == "Converted");
-    CHECK(hiding_type<std::variant<Me, Derived, Upload, Thread, Tree, Nest, orders::Order>>() ==
-          "");
-    CHECK(hiding_type<Attachment>() == "");
+    CHECK(hides_caller_in<Unlisted>("Unlisted"));
+    CHECK(hides_caller_in<std::map<int, std::optional<std::tuple<int, Unlisted>>>>("Unlisted"));
+    CHECK(hides_caller_in<HalfListed>("HalfListed"));
+    CHECK(hides_caller_in<Crowded>("Crowded"));
+    CHECK(hides_caller_in<InheritsUnlisted>("InheritsUnlisted"));
+    CHECK(hides_caller_in<Converted<std::vector<Me>>>("Converted"));
+    CHECK(flaw_of<std::variant<Me, Derived, Upload, Thread, Tree, Nest, orders::Order>>() == "");
+    CHECK(flaw_of<Attachment>() == "");
     CHECK(web::make_route<std::vector<Thread>, void>("/a").takes_caller);
     CHECK_FALSE(web::make_route<Tree, void>("/a").takes_caller);
+}
+
+TEST_CASE("an_enum_that_would_stay_unchecked_is_found_from_the_types") {
+    CHECK(flaw_of<Unscoped>().starts_with("cannot check the enum Unscoped;"));
+    CHECK(flaw_of<std::map<WithGap, int>>().starts_with("cannot check the enum WithGap;"));
+    CHECK(flaw_of<std::tuple<Id, Flags, Marked, Bits, Priority, Task, Spelled, Rank>>() == "");
+    CHECK(read_as<Priority>("20") == "20");
+    CHECK_THROWS_AS(web::arguments_as<Priority>(1000), std::invalid_argument);
+}
+
+TEST_CASE("json_checks_an_enum_in_a_key_and_in_a_url") {
+    using Counts = std::map<orders::Size, int>;
+    CHECK(read_as<Counts>("[[2,1]]") == "[[2,1]]");
+    CHECK(read_as<Counts>("[[1000,1]]").starts_with("the field /0/0 is not an enumerator"));
+    CHECK_THROWS_AS(web::require_enumerators(Counts{{orders::Size{1000}, 1}}),
+                    std::invalid_argument);
+    CHECK_THROWS_AS(web::arguments_as<orders::Size>(web::as_parameter("1000")),
+                    std::invalid_argument);
 }
 
 TEST_CASE("arguments_need_no_const_access") {

@@ -88,7 +88,10 @@ struct Ledger {
         if (balance + pay.amount < 0) return Overdrawn{balance};
         return balance += pay.amount;
     }
-    static Answer run(const Chosen& chosen) { return chosen; }
+    static Answer run(const Chosen& chosen) {
+        if (chosen.status < 0) throw std::runtime_error("a negative status");
+        return chosen;
+    }
     static Answer run(const Odd& odd) { return OddResult{odd.kind}; }
     static Answer run(const Signature& given) { return given; }
     static Answer run(const Letter& given) { return given.signatures.at(0); }

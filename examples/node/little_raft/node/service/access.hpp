@@ -31,9 +31,8 @@ class Access {
             throw unauthorized("the Authorization: Bearer TOKEN header is missing or invalid");
         // Safety: by DNS rebinding, any page can reach loopback under its own site's name.
         if (rules_.tokens.empty() && !has_callers() && request.host && !is_own(*request.host))
-            throw Refusal(403,
-                          "a service without a token rejects this Host header unless --allow-host "
-                          "lists the name");
+            throw Refusal(403, "a service without a token rejects the Host '" + *request.host +
+                                   "' unless --allow-host lists its name");
         // Safety: a caller may come from a header that the browser or a proxy adds for any page.
         if ((rules_.tokens.empty() || has_callers()) && !allows(request.origin.value_or("")) &&
             is_from_other_site(request, rules_.advertised_url))

@@ -153,7 +153,7 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
         const Request request = std::move(exchange_->request);  // It loses its share of the memory.
         exchange_->target.reset();
         if (response.status == 500 || !response.cause.empty())
-            server_.failures.add(exchange_->endpoint, response.cause);
+            server_.failures.add(exchange_->endpoint, response);
         if (!exchange_->memory.change_to_response(response.body.size())) {
             const bool may_have_happened = exchange_->endpoint && exchange_->endpoint->submit;
             response = response_to(

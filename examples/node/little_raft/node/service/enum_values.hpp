@@ -16,15 +16,19 @@ namespace little_raft::node::detail::web {
 
 /// Programs also use enums as flags or as numbers, whose values need no enumerators.
 template <class T>
-concept MayBeNumber = std::is_convertible_v<T, std::underlying_type_t<T>> || requires(T a, T b) {
+concept HasBitOperators = requires(T a, T b) {
     a | b;
-} || requires(T a, T b) {
-    a& b;
-} || requires(T a, T b) {
-    a |= b;
-} || requires {
+}
+|| requires(T a, T b) { a& b; }
+|| requires(T a, T b) { a |= b; };
+template <class T>
+concept UnscopedEnum = std::is_convertible_v<T, std::underlying_type_t<T>>;
+template <class T>
+concept DeclaredAsNumber = (!UnscopedEnum<T> && HasBitOperators<T>) || requires {
     little_raft_json_number(std::type_identity<T>());
 };
+template <class T>
+concept MayBeNumber = UnscopedEnum<T> || DeclaredAsNumber<T>;
 
 template <class T>
 auto number_of(T value) {

@@ -14,16 +14,16 @@ class FailureLog {
  public:
     explicit FailureLog(Logger log) : log_(std::move(log)) {}
 
-    /// The cause may quote a client. A route that keeps failing does not hide other routes.
-    void add(const Endpoint* endpoint, const std::string& cause) {
-        if (backoffs_[endpoint].is_due(Clock::now()))
+    /// The cause may quote a client. A frequent failure hides no other route or status.
+    void add(const Endpoint* endpoint, const Response& response) {
+        if (backoffs_[{endpoint, response.status}].is_due(Clock::now()))
             log_.error("a request for the route {} failed: {}", route_name(endpoint),
-                       printable(cause, error_text_max));
+                       printable(response.cause, error_text_max));
     }
 
  private:
     Logger log_;
-    std::map<const Endpoint*, WarningBackoff> backoffs_;
+    std::map<std::pair<const Endpoint*, int>, WarningBackoff> backoffs_;
 };
 
 }  // namespace little_raft::node::detail::web

@@ -3,7 +3,7 @@
 #define LITTLE_RAFT_NODE_SERVICE_ROUTES_HPP
 
 #include "../api/result.hpp"
-#include "caller_search.hpp"
+#include "argument_search.hpp"
 #include "json_schema.hpp"
 #include "result_size.hpp"
 
@@ -51,7 +51,7 @@ struct Route {
     void (*describe_results)(Schemas&, ResultSchemas&) = nullptr;
     std::optional<json> openapi_info = {};  ///< The route serves the description of the others.
     bool takes_caller = false;  ///< The marked field may be at any depth of the arguments.
-    std::string type_hiding_caller = {};  ///< If set, a caller field would stay empty.
+    std::string flaw = {};      ///< See ArgumentSearch.
 };
 
 /// What the server calls of a Node.
@@ -139,7 +139,7 @@ json describe_arguments(Schemas& schemas) {
 /// Returns a route with all that follows from the types.
 template <class Arguments, class Result>
 Route make_route(const std::string& pattern) {
-    CallerSearch search;
+    ArgumentSearch search;
     search.visit<Arguments>();
     return {.pattern = pattern,
             .fields = field_names<Arguments>(),
@@ -147,7 +147,7 @@ Route make_route(const std::string& pattern) {
             .describe_arguments = &describe_arguments<Arguments>,
             .describe_results = &describe_results<Result>,
             .takes_caller = search.has_caller,
-            .type_hiding_caller = search.hiding_type};
+            .flaw = search.flaw};
 }
 
 /// An exception of a user's to_json must not look like wrong input, or like an error of the call.

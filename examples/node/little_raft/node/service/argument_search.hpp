@@ -1,7 +1,7 @@
-// Finds the caller fields in a route's arguments, including those that read_json would leave empty.
-// It looks only at types, so that the service can refuse such a route before its first request.
-#ifndef LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
-#define LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
+// Searches the type of a route's arguments for caller fields that read_json would leave empty, and
+// for enums that it would not check. The service refuses such a route before its first request.
+#ifndef LITTLE_RAFT_NODE_SERVICE_ARGUMENT_SEARCH_HPP
+#define LITTLE_RAFT_NODE_SERVICE_ARGUMENT_SEARCH_HPP
 
 #include <set>
 
@@ -100,31 +100,57 @@ constexpr bool holds_caller() {
         return web::any_holds_caller<T, Outer...>(item_types<T>());
 }
 
+/// Whether the enum has several enumerators, but a client can also send a number without one. The
+/// service cannot tell whether the program expects that, as it would for bit flags.
+template <class T>
+bool is_unchecked_enum() {
+    if constexpr (std::is_enum_v<T>) {
+        if constexpr (!DeclaredAsNumber<T>) {
+            const std::uint64_t named = enumerators_of<T>();
+            const int unnamed = std::countr_one(named);
+            T value{};
+            return std::popcount(named) >= 2 && ~named != 0 &&
+                   web::try_to_read(json(unnamed), value, {}) &&
+                   std::cmp_equal(web::number_of(value), unnamed);
+        }
+    }
+    return false;
+}
+
 /// Follows the same fields as read_json.
-class CallerSearch {
+class ArgumentSearch {
  public:
     bool has_caller = false;
-    std::string hiding_type;  ///< A type within which read_json misses a caller field, if any.
+    std::string flaw;  ///< If there is one, it continues a sentence about the route.
 
     template <class T>
     void visit() {
         if (!seen_.insert(&type_tag<T>).second) return;
         has_caller |= HasCallerField<T>;
+        if (is_unchecked_enum<T>())
+            flaw = "cannot check the enum " + name_of<T>() +
+                   "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number "
+                   "with LITTLE_RAFT_JSON_NUMBER";
         if constexpr (JsonStruct<T>) {
             int unlisted = count_members<T, MemberWithCaller<T>>();
             web::for_each_field_type<T>([&]<class Field>(const char*, std::type_identity<Field>) {
                 if (holds_caller<Field, T>()) --unlisted;
                 this->visit<Field>();
             });
-            if (unlisted > 0) hiding_type = name_of<T>();
+            if (unlisted > 0) report_hidden_caller(name_of<T>());
         } else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>) {
-            if (holds_caller<T>()) hiding_type = name_of<T>();  // It has its own from_json.
+            if (holds_caller<T>()) report_hidden_caller(name_of<T>());  // It has its own from_json.
         } else {
             visit_all(item_types<T>());
         }
     }
 
  private:
+    void report_hidden_caller(const std::string& type) {
+        flaw = "cannot fill in a caller field within " + type +
+               "; list every field on the path to it with LITTLE_RAFT_JSON";
+    }
+
     template <class... Items>
     void visit_all(TypeList<Items...>) {
         (visit<std::remove_cv_t<Items>>(), ...);
@@ -135,4 +161,4 @@ class CallerSearch {
 
 }  // namespace little_raft::node::detail::web
 
-#endif  // LITTLE_RAFT_NODE_SERVICE_CALLER_SEARCH_HPP
+#endif  // LITTLE_RAFT_NODE_SERVICE_ARGUMENT_SEARCH_HPP
