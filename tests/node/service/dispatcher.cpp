@@ -127,6 +127,8 @@ TEST_CASE("a_batch_of_large_answers_waits_for_the_first_writes") {
 TEST_CASE("callers_replace_the_token_beyond_loopback") {
     web::Settings settings;
     settings.host = "0.0.0.0";
+    CHECK_THROWS(settings.check(/*has_callers=*/true));
+    settings.allows_plain_http = true;
     CHECK_NOTHROW(settings.check(/*has_callers=*/true));
     CHECK_THROWS(settings.check(/*has_callers=*/false));
 }
