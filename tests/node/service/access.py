@@ -160,7 +160,8 @@ def test_other_hosts_need_credentials():
         status, text = failed_start("--allow-host", wrong)
         assert status == 2 and "expects names" in text, wrong
     start("--allow-host", "a.test,b.test", "--allow-origin", "https://app.test:8443", "--advertise", "http://own.test:1/api")
-    for host in ("LocalHost:8000", "127.0.0.1", "192.0.2.1:80", "[::1]", "[::1]:8000", "A.test:1", "b.test", "app.test", "own.test"):
+    for host in ("LocalHost:8000", "127.0.0.1", "192.0.2.1:80", "[::1]", "[::1]:8000", "A.test:1",
+                 "b.test", "app.test", "own.test"):
         assert ask_for(host, "GET /note")[0] == 200, host
     for host in ("other.test:8000", "localhost.other.test", "127.0.0.1.other.test", "x.a.test"):
         for line in ("GET /note", "GET /replicas", "POST /accounts/ann?amount=1"):
