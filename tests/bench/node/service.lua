@@ -1,5 +1,5 @@
--- The script for wrk. Its arguments are the body of a POST, and then optionally 8 characters that are new in each run.
--- With those characters, the requests have sequence numbers. The figures are printed as the last line.
+-- The script for wrk. Its arguments are the body of a POST, and then optionally a kind of retry header, "sequence" or "key",
+-- with 8 characters that are new in each run. The figures are printed as the last line.
 
 -- wrk does not tell a script which connection it serves, so the clients take turns. If a client's request overtook its
 -- previous request, the service would refuse the previous request, and the run would be repeated.
@@ -16,12 +16,26 @@ local function number_requests(run)
     end
 end
 
+-- The keys are as long as a UUID.
+local function key_requests(run)
+    wrk.headers["Idempotency-Key"] = run .. "%028d"
+    local template = wrk.format()
+    local count = 0
+
+    function request()
+        count = count + 1
+        return template:format(count)
+    end
+end
+
 function init(arguments)
     if arguments[1] then
         wrk.method, wrk.body, wrk.headers["Content-Type"] = "POST", arguments[1], "application/json"
     end
-    if arguments[2] then
-        number_requests(arguments[2])
+    if arguments[2] == "sequence" then
+        number_requests(arguments[3])
+    elseif arguments[2] == "key" then
+        key_requests(arguments[3])
     end
 end
 

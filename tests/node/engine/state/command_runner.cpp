@@ -146,8 +146,50 @@ TEST_CASE("runner_leaves_the_key_of_a_refused_command_unused") {
                           with_key("c", "key")}) == "c@4000003 ");
 }
 
-TEST_CASE("runner_refuses_only_new_keys_while_the_table_is_full") {
-    Running replica({.tuning = {.keys_max = 2, .key_age_min = 10s}});
+TEST_CASE("runner_recognizes_the_retry_of_an_evicted_key") {
+    const ScriptedSetup setup{.tuning = {.keys_max = 2, .key_age_min = 10s, .key_segments_max = 1}};
+    const auto command = [](const char* text, const char* key) {
+        return ScriptedCommand{
+            text, Conditions{.key = key, .command_digest = CommandDigest::of(std::string(text))}};
+    };
+    Running first(setup), restored(setup);
+    first.submit({command("a", "1"), command("b", "2"), command("c", "3"), command("d", "4")},
+                 100s);
+    restored.state.load_own(first.state.begin_save()());
+    restored.index = first.index;
+    restored.sequence = first.sequence;
+    for (Running* replica : {&first, &restored}) {
+        CHECK(replica->state.runner().tables.keys.has_seen("1", 0));
+        CHECK(replica->submit(
+                  {command("a", "1"), command("x", "2"), command("c", "3"), command("e", "5")},
+                  110s - 1us) == "");
+        CHECK(replica->answers.at(0).is_gone);
+        CHECK(replica->answers.at(1).refusal == Answer::key_reused);
+        CHECK(replica->answers.at(2).bytes == "c");
+        CHECK(replica->answers.at(3).refusal == Answer::too_many_keys);
+        CHECK(replica->submit({command("e", "5"), command("c", "3"), command("a", "1")}, 110s) ==
+              "e@6000001 a@6000003 ");
+        CHECK(replica->answers.at(1).is_gone);
+    }
+}
+
+// The limits are the real ones, and only the clock is simulated.
+TEST_CASE("runner_remembers_a_key_for_15_minutes_at_1000_new_keys_a_second") {
+    Running replica;
+    for (int second = 0; second <= 15 * 60; ++second) {
+        std::vector<ScriptedCommand> commands;
+        for (int n = 0; n < 1000; ++n)
+            commands.push_back(with_key("", std::to_string(1000 * second + n)));
+        replica.submit(commands, std::chrono::seconds(second));
+        REQUIRE(replica.answers.back().refusal == Answer::none);
+    }
+    CHECK(replica.submit({with_key("", "0")}, 15min) == "");
+    CHECK(replica.answers.at(0).is_gone);
+}
+
+TEST_CASE("runner_refuses_only_new_keys_while_the_table_of_version_5_is_full") {
+    ScriptedState replica({.tuning = {.keys_max = 2, .key_age_min = 10s}});
+    replica.begin_cluster(version_of_evicted_keys - 1);
     replica.submit({with_key("a", "1"), with_key("b", "2")}, 100s);
     CHECK(replica.submit({with_key("c", "3"), with_key("d", "1"), {"e", Conditions{}}},
                          110s - 1us) == "e@5000003 ");

@@ -12,9 +12,9 @@ inline void draw_tuning(Random& random, Tuning& tuning) {
     [[maybe_unused]] auto& [segment_bytes, sessions_max, batch_bytes, in_flight_max,
                             in_flight_bytes_max, answers_per_turn, queue_bytes_max, block_bytes,
                             chunk_bytes, cached_snapshot_bytes, keys_max, key_age_min,
-                            kept_answer_bytes_max, first_window, log_block_bytes,
-                            spare_segments_max, controls_overload, kept_snapshots, claim_time_min] =
-        tuning;
+                            key_segments_max, key_age_kept, kept_answer_bytes_max, first_window,
+                            log_block_bytes, spare_segments_max, controls_overload, kept_snapshots,
+                            claim_time_min] = tuning;
     in_flight_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 8 << 20});
     answers_per_turn = draw_one_of<std::uint64_t>(random, {1, 5, 1'000});
     queue_bytes_max = draw_one_of<std::size_t>(random, {500, 20'000, 64 << 20});
@@ -89,7 +89,8 @@ inline Setup draw_setup_for_load(Random& random) {
     setup.election_timeout = draw_one_of<Duration>(random, {500ms, 1s});
     setup.link_latency = draw_one_of<Duration>(random, {0ms, 25ms, 60ms});
     setup.disk_latency = draw_one_of<Duration>(random, {0ms, 5ms, 30ms});
-    setup.tuning = {.segment_bytes = 100'000, .keys_max = 200, .key_age_min = 300ms};
+    setup.tuning = {
+        .segment_bytes = 100'000, .keys_max = 200, .key_age_min = 300ms, .key_segments_max = 2};
     setup.tuning.batch_bytes = draw_one_of<std::size_t>(random, {1, 600, 16 << 10});
     setup.tuning.in_flight_bytes_max = draw_one_of<std::size_t>(random, {512 << 10, 1 << 20});
     setup.tuning.kept_answer_bytes_max = setup.tuning.in_flight_bytes_max / 4;

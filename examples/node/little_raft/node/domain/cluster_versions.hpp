@@ -15,6 +15,8 @@ inline constexpr std::uint64_t version_of_programs = 4;
 inline constexpr std::uint64_t version_of_sequences = 5;
 /// Commands fail where they used to give a wrong result, or a different one on each replica.
 inline constexpr std::uint64_t version_of_strict_commands = 6;
+/// Idempotency keys outlast their rows; see EvictedKeys.
+inline constexpr std::uint64_t version_of_evicted_keys = 6;
 
 /// Entries of lower versions are still replayed, but a node proposes its own only from this one on.
 inline constexpr std::uint64_t minimum_cluster_version = version_of_sequences;

@@ -44,6 +44,9 @@ struct Tuning {
     /// means, so they can never change.
     std::size_t keys_max = 250'000;
     std::chrono::microseconds key_age_min = std::chrono::minutes(1);
+    /// So do these limits of EvictedKeys. Each of its segments holds keys_max keys.
+    std::size_t key_segments_max = 16;
+    std::chrono::microseconds key_age_kept = std::chrono::minutes(15);
     /// This limits the answers of each session, and also those of the batch that is being applied.
     std::size_t kept_answer_bytes_max = std::size_t{8} << 20;
     /// So many commands of unknown cost may be proposed at once; see ApplyPace.

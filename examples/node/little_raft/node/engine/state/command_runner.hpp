@@ -136,6 +136,7 @@ class CommandRunner {
     void begin_entry(LogPosition position, std::chrono::microseconds time,
                      std::uint64_t cluster_version) {
         cluster_version_ = cluster_version;
+        tables.keys.keeps_evicted_keys = cluster_version >= version_of_evicted_keys;
         digest_ = Digest().add_number(position.index.value);
         shared_answers.begin_entry(position.index);
         entry_was_in_database_ = false;
@@ -312,6 +313,10 @@ class CommandRunner {
         if (is_known && sequence == table[place].sequence)
             return CommandDigest::match(digest, table[place].command_digest)
                        ? table.answer_to_retry(place)
+                       : Answer{.bytes = {}, .refusal = Answer::key_reused};
+        if (const auto first = is_known || key.empty() ? std::nullopt : table.find_evicted(key))
+            return CommandDigest::match(digest, *first)
+                       ? Answer{.bytes = {}, .is_gone = true}
                        : Answer{.bytes = {}, .refusal = Answer::key_reused};
         if (is_known && sequence < table[place].sequence)
             return Answer{.bytes = {}, .refusal = Answer::old_sequence};

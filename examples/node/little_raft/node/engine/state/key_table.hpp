@@ -12,6 +12,7 @@
 #include <map>
 
 #include "../../api/request.hpp"
+#include "evicted_keys.hpp"
 #include "key_rows.hpp"
 
 namespace little_raft::node::detail {
@@ -54,16 +55,26 @@ class KeyTable {
     static constexpr std::size_t answer_bytes_max = std::size_t{32} << 20;
 
     explicit KeyTable(const Tuning& tuning, KeyTableHooks hooks = {})
-        : keys_max_(tuning.keys_max), age_min_(tuning.key_age_min), hooks_(std::move(hooks)) {}
+        : keys_max_(tuning.keys_max),
+          age_min_(tuning.key_age_min),
+          hooks_(std::move(hooks)),
+          evicted_(tuning) {}
     KeyTable(const KeyTable&) = delete;
+
+    /// Whether a key that loses its row moves to EvictedKeys. It must follow from the log.
+    bool keeps_evicted_keys = false;
 
     bool empty() const { return size() == 0; }
     std::size_t size() const { return rows_.size(); }
     /// Rises whenever the table may have got a key without its answer, which alerts AnswerExchange.
     std::uint64_t losses() const { return losses_; }
 
-    /// Returns `none` if the key is new.
+    /// Returns `none` if the key has no row.
     Place find(std::string_view key, Place guess = none) const { return rows_.find(key, guess); }
+    /// Returns the digest of the command that has used a key without a row.
+    std::optional<std::uint64_t> find_evicted(std::string_view key) const {
+        return evicted_.find(key);
+    }
     KeyRows::Guesses prefetch(std::span<const std::string_view> keys) const {
         return rows_.prefetch(keys);
     }
@@ -75,7 +86,7 @@ class KeyTable {
     /// Whether a command with this key and number is a retry.
     bool has_seen(std::string_view key, std::uint64_t sequence) const {
         const Place place = find(key);
-        return place != none && sequence <= rows_[place].sequence;
+        return place == none ? find_evicted(key).has_value() : sequence <= rows_[place].sequence;
     }
     /// Returns the first answer, or else a gone answer with the KeyUse by which to ask peers.
     Answer answer_to_retry(Place place) const {
@@ -92,7 +103,7 @@ class KeyTable {
     }
 
     /// Reserves the key's row, and evicts the oldest key from a full table. `time` is the entry's
-    /// time. Returns the row's place, or `none` if the oldest key is too young to go.
+    /// time. Returns the row's place, or `none` if a key that is too young would be forgotten.
     Place claim(Place place, std::string_view key, std::uint64_t sequence, Microseconds time,
                 std::uint64_t command_digest) {
         LITTLE_RAFT_ASSERT(can_decide(place), "no claim is replaced");
@@ -108,7 +119,7 @@ class KeyTable {
             states_.emplace_back();
         } else {
             place = rows_.oldest();
-            if (clock_ - rows_[place].added < age_min_) return none;
+            if (!evict(rows_[place])) return none;
             forget_answer(place);
             rows_.replace_key(place, key);
         }
@@ -183,15 +194,17 @@ class KeyTable {
     /// Returns a function that writes the table as it is now. Any thread may call that function.
     auto begin_save() const {
         LITTLE_RAFT_ASSERT(claims_ == 0, "a table is saved between two entries");
-        return [rows = rows_.copy(), clock = clock_, last_time = last_time_](Writer& out) {
-            const std::size_t size =
-                least_size(clock) + least_size(last_time) + rows.encoded_size();
+        return [rows = rows_.copy(), evicted = evicted_.copy(), clock = clock_,
+                last_time = last_time_](Writer& out) {
+            const std::size_t size = least_size(clock) + least_size(last_time) +
+                                     rows.encoded_size() + evicted.encoded_size();
             const std::size_t room_for_sessions = size / 8;  // They follow in the same buffer.
             out.reserve(size + room_for_sessions);
             out.nested(size, [&] {
                 codec::put(out, clock, 1);
                 codec::put(out, last_time, 1);
                 rows.put(out);
+                evicted.put(out);
             });
         };
     }
@@ -200,6 +213,7 @@ class KeyTable {
     void load(Reader& in) {
         Stored stored;
         if (in.has_more()) codec::take(in, stored, 0);
+        if (!evicted_.load(std::move(stored.evicted))) in.refuse();
         KeyRows earlier = std::exchange(rows_, {});
         clock_ = stored.clock;
         last_time_ = stored.last_time;
@@ -226,6 +240,7 @@ class KeyTable {
     struct Stored {
         Microseconds clock = {}, last_time = {};
         std::deque<KeyRow> rows = {};  // The oldest comes first.
+        std::deque<EvictedKeys::StoredSegment> evicted = {};
     };
     /// The state of a row's answer. A `dropped` answer has made room, and is not missing.
     enum class State : unsigned char { kept, claimed, dropped };
@@ -238,6 +253,12 @@ class KeyTable {
     }
     bool is_missing(Place place) const {
         return states_[place] == State::kept && rows_[place].answer.is_gone;
+    }
+
+    /// Returns false if the key must keep its row.
+    bool evict(const KeyRow& row) {
+        if (!keeps_evicted_keys) return clock_ - row.added >= age_min_;
+        return evicted_.add(row.key, row.command_digest, row.added, clock_);
     }
 
     /// Stores the answer, and drops the oldest answers while the table is over its limit.
@@ -263,6 +284,7 @@ class KeyTable {
     Microseconds age_min_;
     KeyTableHooks hooks_;
     Microseconds clock_ = {}, last_time_ = {};
+    EvictedKeys evicted_;
     KeyRows rows_;
     std::vector<State> states_;
     Place first_kept_ = none;  // The older rows have dropped their answers.

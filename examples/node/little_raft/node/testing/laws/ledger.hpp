@@ -271,6 +271,7 @@ class Ledger {
     struct Key {
         std::set<std::size_t> positions;
         std::size_t keyed_before = 0;  // It counts the keyed commands before this key's last use.
+        bool outlasts_row = false;     // Its last use was under version_of_evicted_keys.
     };
 
     /// A program does not get an answer that a program with another type of answers has kept.
@@ -322,19 +323,37 @@ class Ledger {
                          "a command's time comes from a leader's clock", detail);
     }
 
-    /// A key may return once it has left a full table, and is old enough.
+    /// Whether the key has lost its row at least once, and with it the answer.
+    bool was_evicted(const std::string& text) const {
+        const auto found = keys_.find(text);
+        return found != keys_.end() &&
+               (found->second.positions.size() > 1 ||
+                keyed_ - found->second.keyed_before > setup_.tuning.keys_max);
+    }
+
+    /// A key may return once it has left a full table, and is old enough. If evicted keys are kept,
+    /// it must also have expired, or have been followed by enough keys to fill all later segments.
     void check_key(const std::string& text, const NodeApplyContext& context) {
         Key& key = keys_[text];
         if (!key.positions.empty()) {
             const WallTime first = history_[*key.positions.rbegin()].time;
             const bool knows_age = !setup_.clocks_differ && first != WallTime{};
-            verdict_.require(keyed_ - key.keyed_before > setup_.tuning.keys_max &&
-                                 (!knows_age || context.time - first >= setup_.tuning.key_age_min),
-                             "an idempotency key prevents a command from being applied twice",
-                             [&] { return fmt::format("key {} was applied again", text); });
+            const auto is_as_old_as = [&](Duration age) {
+                return !knows_age || context.time - first >= age;
+            };
+            const Tuning& limits = setup_.tuning;
+            const std::size_t later = keyed_ - key.keyed_before;
+            const bool has_left_segments = !key.outlasts_row || is_as_old_as(limits.key_age_kept) ||
+                                           later > limits.keys_max * limits.key_segments_max;
+            verdict_.require(
+                later > limits.keys_max && is_as_old_as(limits.key_age_min) && has_left_segments,
+                "an idempotency key prevents a command from being applied twice",
+                [&] { return fmt::format("key {} was applied again", text); });
         }
         key.positions.insert(history_.size());
         key.keyed_before = keyed_++;
+        key.outlasts_row =
+            context.number != 0 && context.cluster_version >= version_of_evicted_keys;
     }
 
     /// Checks the conditions and the order of a command that enters the history.
@@ -389,7 +408,7 @@ class Ledger {
         verdict_.require(!is_retry(number, applied()) || repeats_last_request(number),
                          reused_key_law, detail);
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
-        if (changes_answers()) return;
+        if (changes_answers() || (sequence == 0 && was_evicted(key))) return;
         const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);
         verdict_.require(
             setup_.storage == StateStorage::database && !kept.contains({key, sequence}),

@@ -295,6 +295,8 @@ inline Setup draw_setup(Random& random) {
     setup.tuning.chunk_bytes = draw_one_of<std::size_t>(random, {100, 1'500, 256 << 10});
     setup.tuning.keys_max = draw_one_of<std::size_t>(random, {4, 1'000});
     setup.tuning.key_age_min = 300ms;
+    setup.tuning.key_segments_max = 2;
+    setup.tuning.key_age_kept = 4s;
     setup.storage = draw_one_of(
         random, {StateStorage::bytes, StateStorage::streams_on_loop, StateStorage::streams_off_loop,
                  StateStorage::database, StateStorage::database});
