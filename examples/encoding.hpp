@@ -49,6 +49,10 @@ struct Writer;
 
 namespace encoding_detail {
 
+/// A bool is left out, because its byte must be checked.
+template <class X>
+inline constexpr bool is_copied_in_bulk = Number<X> && !std::is_same_v<X, bool>;
+
 /// Takes the place of a member that is not encoded.
 struct Omitted {};
 inline Omitted omitted;
@@ -191,7 +195,10 @@ struct Writer {
     template <class X>
     void write(const std::vector<X>& items) {
         write(std::uint64_t{items.size()});
-        for (const X& item : items) write(item);
+        if constexpr (encoding_detail::is_copied_in_bulk<X>)
+            bytes.append(reinterpret_cast<const char*>(items.data()), items.size() * sizeof(X));
+        else
+            for (const X& item : items) write(item);
     }
     template <class K, class V>
     void write(const std::map<K, V>& items) {
@@ -251,7 +258,15 @@ struct Reader {
     template <class X>
     void read(std::vector<X>& items) {
         items.clear();
-        for (std::size_t left = read_size(); left > 0 && good; --left) read(items.emplace_back());
+        std::size_t left = read_size();
+        if constexpr (encoding_detail::is_copied_in_bulk<X>) {
+            if (left == 0 || !has(std::uint64_t{left} * sizeof(X))) return;
+            items.resize(left);
+            std::memcpy(items.data(), bytes.data(), left * sizeof(X));
+            bytes.remove_prefix(left * sizeof(X));
+        } else {
+            for (; left > 0 && good; --left) read(items.emplace_back());
+        }
     }
     template <class K, class V>
     void read(std::map<K, V>& items) {
