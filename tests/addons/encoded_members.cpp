@@ -82,3 +82,13 @@ TEST_CASE("a length has 64 bits") {
     CHECK(encode(std::string("a")) == std::string("\1\0\0\0\0\0\0\0a", 9));
     CHECK_FALSE(decode<std::string>(std::string("\1\0\0\0\1\0\0\0a", 9)));
 }
+
+TEST_CASE("a vector of numbers has the bytes of its length and its items") {
+    const std::vector<std::uint16_t> items{0x0201, 0x0403};
+    const std::string bytes("\2\0\0\0\0\0\0\0\1\2\3\4", 12);
+    CHECK(encode(items) == bytes);
+    CHECK(decode<std::vector<std::uint16_t>>(bytes) == items);
+    CHECK_FALSE(decode<std::vector<std::uint16_t>>(bytes.substr(0, 11)));
+    CHECK_FALSE(decode<std::vector<std::uint16_t>>(bytes + 'x'));
+    CHECK(decode<std::vector<double>>(encode(std::vector<double>())) == std::vector<double>());
+}

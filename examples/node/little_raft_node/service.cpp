@@ -31,8 +31,8 @@ json value_of_parameter(const json& parameter, bool may_be_json) {
                : json(text);
 }
 
-void require_kept(const json& given, const json& kept, Conversion convert, const Place& place) {
-    ConversionCheck::run(given, kept, convert, place);
+bool check_kept(const json& given, const json& kept, Conversion convert, const Place& place) {
+    return ConversionCheck::run(given, kept, convert, place);
 }
 
 struct Front::Parts {

@@ -83,6 +83,38 @@ struct Ballot {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Ballot, vote)
 
+/// It takes "05" for "5", and counts its refusals.
+struct Digits {
+    static inline int refusals = 0;
+    int value = 0;
+};
+void from_json(const web::json& from, Digits& to) {
+    const std::string text = from;
+    if (text.find_first_not_of("0123456789") != text.npos) {
+        ++Digits::refusals;
+        throw std::invalid_argument("not a number");
+    }
+    to.value = std::stoi(text);
+}
+void to_json(web::json& to, const Digits& from) { to = std::to_string(from.value); }
+struct Line {
+    Digits amount;
+    Vote vote;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Line, amount, vote)
+
+struct Point {
+    int x = 0;
+};
+LITTLE_RAFT_JSON(Point, x)
+
+/// An exception fails the test.
+template <class T>
+bool fits_attempt(const char* text) {
+    T value{};
+    return web::read_json(web::json::parse(text), value, {.is_strict = true, .is_attempt = true});
+}
+
 static_assert(web::PointsElsewhere<std::string_view> && web::PointsElsewhere<std::span<int>>);
 
 }  // namespace
@@ -215,6 +247,47 @@ TEST_CASE("json_conversions_may_normalize_but_lose_nothing") {
     CHECK(with("speeds", {"1", "quick"}) == "the field /speeds/1 has an invalid value");
     CHECK(with("size", true).starts_with("the request body is invalid"));
     CHECK(with("colour", nullptr) == "the field /colour is unknown");
+}
+
+TEST_CASE("json_tries_an_alternative_without_an_exception") {
+    CHECK(fits_attempt<std::int8_t>("127"));
+    CHECK(!fits_attempt<std::int8_t>("128"));
+    CHECK(!fits_attempt<long>("0.5"));
+    CHECK(!fits_attempt<float>("1e300"));
+    CHECK(!fits_attempt<bool>("1"));
+    CHECK(!fits_attempt<std::string>("1"));
+    CHECK(!fits_attempt<std::monostate>("1"));
+    CHECK(!fits_attempt<std::chrono::seconds>("true"));
+    CHECK(!fits_attempt<std::chrono::sys_seconds>(R"("noon")"));
+    CHECK(!fits_attempt<std::vector<int>>(R"([1, "a"])"));
+    CHECK(!fits_attempt<std::map<int, int>>(R"({"1": "a"})"));
+    CHECK(!fits_attempt<std::map<std::int8_t, int>>(R"({"128": 1})"));
+    CHECK(!fits_attempt<std::pair<int, int>>("[1]"));
+    CHECK(!fits_attempt<std::pair<int, int>>("[null, 1]"));
+    CHECK(!fits_attempt<std::variant<int, bool>>("null"));
+    CHECK(!fits_attempt<Vote>(R"("perhaps")"));
+    for (const char* text : {"1", "{}", R"({"x": "a"})", R"({"x": 1, "y": 2})"})
+        CHECK(!fits_attempt<Point>(text));
+    // The name of a struct decides, although a later alternative would take its wrong field.
+    using Either = std::variant<Point, std::map<std::string, std::map<std::string, std::string>>>;
+    CHECK(fits_attempt<Either>(R"({"other": {"x": "a"}})"));
+    CHECK(!fits_attempt<Either>(R"({"Point": {"x": "a"}})"));
+}
+
+TEST_CASE("json_probes_a_conversion_once_for_a_whole_list") {
+    const web::json line{{"amount", "05"}, {"vote", "YES"}};
+    web::json lines(1000, line);
+    Digits::refusals = 0;
+    CHECK(read_as<std::vector<Digits>>(web::json(1000, "05").dump()) ==
+          web::json(1000, "5").dump());
+    CHECK(read_as<std::vector<Line>>(lines.dump()).starts_with(R"([{"amount":"5","vote":"yes"})"));
+    CHECK(Digits::refusals == 2);
+
+    lines[999]["vote"] = "yse";
+    CHECK(read_as<std::vector<Line>>(lines.dump()) == "the field /999/vote has an invalid value");
+    lines[999] = line;
+    lines[999]["note"] = "05";
+    CHECK(read_as<std::vector<Line>>(lines.dump()) == "the field /999/note is unknown");
 }
 
 TEST_CASE("json_takes_further_spellings_last") {

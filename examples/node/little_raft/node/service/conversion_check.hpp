@@ -31,11 +31,13 @@ inline bool is_kept(const json& given, const json& kept) {
 
 class ConversionCheck {
  public:
-    /// Throws std::invalid_argument.
-    static void run(const json& given, const json& kept, Conversion convert, const Place& place) {
-        if (is_kept(given, kept)) return;
-        place.require(!place.is_strict, "has an invalid value");
+    /// Throws or returns as read_json does.
+    static bool run(const json& given, const json& kept, Conversion convert, const Place& place) {
+        if (given.is_string() && !place.is_strict && is_checked(place, convert, "")) return true;
+        if (is_kept(given, kept)) return true;
+        if (!place.expect(!place.is_strict, "has an invalid value")) return false;
         ConversionCheck(given, kept, convert).check(given, {}, place);
+        return true;
     }
 
  private:
@@ -55,6 +57,13 @@ class ConversionCheck {
 
     ConversionCheck(const json& given, const json& kept, Conversion convert)
         : given_(given), kept_(kept), convert_(convert) {}
+
+    /// Whether an earlier item of the list has shown that the conversion checks this path itself.
+    static bool is_checked(const Place& place, Conversion convert, std::string_view path) {
+        return place.checked && std::ranges::any_of(*place.checked, [&](const auto& one) {
+                   return one.first == convert && one.second == path;
+               });
+    }
 
     static const json* find(const json& whole, const Path& path) {
         try {
@@ -112,7 +121,9 @@ class ConversionCheck {
     /// Refuses the value at this path if nonsense in its place converts to the same result.
     void probe(const Path& path, const Place& place) {
         const json* kept = find(kept_, path);
-        const auto [fallback, is_new] = fallbacks_.try_emplace(path.shared.to_string());
+        const std::string shared = path.shared.to_string();
+        if (kept && is_checked(place, convert_, shared)) return;
+        const auto [fallback, is_new] = fallbacks_.try_emplace(shared);
         if (!is_new && (!kept || fallback->second != text_of(*kept))) return;
         place.require(++probes_ <= probes_max,
                       "must be spelled as it is in responses, because too many other fields use a "
@@ -122,7 +133,10 @@ class ConversionCheck {
         try {
             probed = convert_(probed);
         } catch (const std::exception&) {
-            return;  // The conversion checks this value itself.
+            // The conversion checks this value itself. A map's keys must not fill the list.
+            if (kept && place.checked && place.checked->size() < probes_max)
+                place.checked->emplace_back(convert_, shared);
+            return;
         }
         place.require(probed != kept_, kept || place.index ? "has an invalid value" : "is unknown");
         if (const json* found = find(probed, path)) fallback->second = text_of(*found);
