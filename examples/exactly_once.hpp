@@ -83,7 +83,7 @@ class CallHead {
 
 // ===== Recognizing a retry =======================================================================
 
-/// Hashes a transition through its fields(), with FNV-1a. Snapshots store the result. A custom
+/// Hashes a transition through its fields(), a word at a time. Snapshots store the result. A custom
 /// encoding is of no use here, since it may give different bytes for equal values.
 class Digest : public encoding_detail::Inspector {
  public:
@@ -119,14 +119,15 @@ class Digest : public encoding_detail::Inspector {
             add_word(static_cast<std::uint64_t>(number));
     }
     void add(const Time& time) { add(time.time_since_epoch().count()); }
-    void add(const std::string& text) {
-        add_word(text.size());
-        for (const char letter : text) add_byte(static_cast<unsigned char>(letter));
-    }
+    void add(const std::string& text) { add_bytes(text); }
     template <class X>
     void add(const std::vector<X>& items) {
-        add_word(items.size());
-        for (const X& item : items) add(item);
+        if constexpr (encoding_detail::is_copied_in_bulk<X> && sizeof(X) == 1) {
+            add_bytes({reinterpret_cast<const char*>(items.data()), items.size()});
+        } else {
+            add_word(items.size());
+            for (const X& item : items) add(item);
+        }
     }
     template <class K, class V>
     void add(const std::map<K, V>& items) {
@@ -148,12 +149,25 @@ class Digest : public encoding_detail::Inspector {
         std::apply(std::ref(*this), items);
     }
 
-    void add_word(std::uint64_t word) {
-        for (unsigned i = 0; i < 8; ++i) add_byte(static_cast<unsigned char>(word >> (8 * i)));
+    void add_bytes(std::string_view bytes) {
+        add_word(bytes.size());
+        std::uint64_t word = 0;
+        for (; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
+            std::memcpy(&word, bytes.data(), sizeof word);
+            add_word(word);
+        }
+        word = 0;
+        bytes.copy(reinterpret_cast<char*>(&word), bytes.size());
+        add_word(word);
     }
-    void add_byte(unsigned char byte) { sum_ = (sum_ ^ byte) * 0x100000001b3; }
+    /// The word is mixed first, or a change in its high bits could cancel one in the next word.
+    void add_word(std::uint64_t word) {
+        word = (word ^ word >> 32) * odd_factor;
+        sum_ = (std::rotl(sum_, 29) ^ word ^ word >> 32) * odd_factor;
+    }
 
-    std::uint64_t sum_ = 0xcbf29ce484222325;
+    static constexpr std::uint64_t odd_factor = 0x9e3779b97f4a7c15;
+    std::uint64_t sum_ = 1;
 };
 
 // ===== The layers between AnsweringMachine and M =================================================

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include <set>
+
 #include "durable_cluster.hpp"
 
 namespace {
@@ -350,7 +352,7 @@ TEST_CASE("the formats of calls and snapshots are stable") {
           "010000000000000001000000000000006105000000"  // The balances.
           "01000000000000000100000000000000"            // One session was opened, and it is open.
           "0100000000000000000000000000000003000000000000000100000000000000"  // It has one answer.
-          "02000000000000001500000000000000faa66c56ea26f26401000000000000006105000000"
+          "02000000000000001500000000000000d8f7ea50afc37b3a01000000000000006105000000"
           "5500000000000000736e6f6973736573");
 }
 
@@ -416,4 +418,18 @@ TEST_CASE("a cluster switches from an AnsweringMachine, and keeps its files") {
     for (std::size_t i = 0; i < after.hosts.size(); ++i) after.restart(i);
     CHECK(pay(after, {"ann", 10}, id) == "17");
     CHECK(pay(after, {"ann", 0}) == "17");
+}
+
+TEST_CASE("the stored digest never changes, and depends on each byte of a long text") {
+    using exactly_once_detail::Digest;
+    const std::string text = "more than a word, twice";
+    CHECK(Digest::of(std::tuple(text.substr(0, 16), std::vector<char>{'a', -1}, std::optional(0.5),
+                                -1)) == 12488589681189412243u);
+    std::set<std::uint64_t> digests{Digest::of(text), Digest::of(text + '\0')};
+    for (std::size_t i = 0; i < text.size(); ++i) {
+        std::string changed = text;
+        changed[i] ^= '\x80';
+        digests.insert(Digest::of(changed));
+    }
+    CHECK(digests.size() == text.size() + 2);
 }
