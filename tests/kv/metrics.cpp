@@ -88,13 +88,33 @@ TEST_CASE("admin_from_a_shell") {
               0, " 1 keys");
 }
 
+TEST_CASE("start_is_refused_only_for_an_open_port_or_a_new_wildcard") {
+    Authority authority;
+    authority.certify();
+    Cluster cluster({.replicas = 1});
+    wait_until_ready(cluster, 0);
+    cluster.process(0).kill_now();
+    // No interface has this address, so a start that passes all checks fails at the bind.
+    const auto start = [&](std::vector<std::string> words) {
+        words.insert(words.begin(), {settings.server, "--id", "1", "--dir", cluster.directory(0),
+                                     "--secret-file", cluster.secret_file(), "--bind", "192.0.2.1",
+                                     "--client-tls-cert", authority.path("replica.pem"),
+                                     "--client-tls-key", authority.path("replica.key")});
+        return run_command(words);
+    };
+    check_ran(start({}), 2, "--allow-no-password");
+    check_ran(start({"--client-tls-ca", authority.path("ca.pem")}), 1, "assign");
+    check_ran(start({"--allow-no-password", "--bootstrap", "1=0.0.0.0:7001"}), 1, "assign");
+}
+
 TEST_CASE("backup_needs_a_leader") {
     Cluster cluster({.replicas = 2});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     cluster.process(1).kill_now();
-    CHECK(Client(cluster.client_address(0))
-              .call({"RAFT", "SNAPSHOT"})
-              .starts_with("-TRYAGAIN no leader"));
+    RawConnection client(cluster.client_address(0));
+    REQUIRE(client.send(encode({"RAFT", "SNAPSHOT"}) + encode({"SET", "later", "1"})));
+    CHECK(client.receive_reply().value().starts_with("-TRYAGAIN no leader"));
+    CHECK(client.receive_reply().value().starts_with("-"));  // The write no longer waits for it.
     CHECK(!std::filesystem::exists(cluster.directory(0) / "backup"));
 }
 

@@ -91,6 +91,12 @@ TEST_CASE("transfer") {
     // One that was stopped this moment is still connected, and was heard a moment ago.
     std::string silent = std::to_string(others[0] + 1);
     cluster.process(others[0]).signal(SIGSTOP);
+    // The leader cannot promise to stay while another transfer is pending.
+    RawConnection both(cluster.client_address(leader));
+    REQUIRE(both.send(encode({"RAFT", "TRANSFER", silent}) +
+                      encode({"RAFT", "TRANSFER", std::to_string(leader + 1)})));
+    CHECK(both.receive_reply().value().starts_with("-ERR "));
+    CHECK(both.receive_reply().value().starts_with("-TRYAGAIN "));
     refuses(silent, "is not responding");
     refuses(silent, "is not responding");
     cluster.process(others[1]).kill_now();

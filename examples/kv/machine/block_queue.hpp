@@ -16,6 +16,10 @@ namespace kv {
 /// Only pop() waits. The loop keeps it short by looking at bytes().
 class BlockQueue {
  public:
+    struct Abandoned : std::runtime_error {
+        using runtime_error::runtime_error;
+    };
+
     std::uint64_t bytes() const {
         const std::lock_guard lock(mutex_);
         return bytes_;
@@ -36,7 +40,7 @@ class BlockQueue {
         changed_.notify_one();
     }
 
-    /// Drops the blocks, and makes pop() throw.
+    /// Drops the blocks, and makes pop() throw Abandoned.
     void abandon(std::string reason) {
         const std::lock_guard lock(mutex_);
         blocks_.clear();
@@ -51,7 +55,7 @@ class BlockQueue {
         std::unique_lock lock(mutex_);
         changed_.wait(lock, [this] { return abandoned_for_ || is_closed_ || !blocks_.empty(); });
         garbage = std::move(garbage_);
-        if (abandoned_for_) throw std::runtime_error(*abandoned_for_);
+        if (abandoned_for_) throw Abandoned(*abandoned_for_);
         if (blocks_.empty()) return std::nullopt;
         std::string block = std::move(blocks_.front());
         blocks_.pop_front();

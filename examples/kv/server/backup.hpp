@@ -57,6 +57,8 @@ class Backup {
             if (step_ == Step::unconfirmed) end({Result::try_again, explain_unconfirmed()});
             if (step_ == Step::up_to_date) begin_writing();
             if (auto saved = saver_.take_result()) succeed(*saved);
+        } catch (const BlockQueue::Abandoned& error) {
+            end({Result::try_again, error.what()});
         } catch (const std::exception& error) {
             const bool may_pass = node::detail::is_brief_shortage(error);
             end({may_pass ? Result::try_again : Result::refused, error.what()});

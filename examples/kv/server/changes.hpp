@@ -19,7 +19,7 @@ struct Changes {
                equals_nocase(words[1], "transfer");
     }
 
-    /// Such a transfer changes nothing, and succeeds on any replica.
+    /// Such a transfer also succeeds on a follower, so that it can be repeated on the old leader.
     static bool transfers_to(std::optional<ReplicaId> leader, const Words& words) {
         return leader && words.size() == 3 && equals_nocase(words[1], "transfer") &&
                to_replica(words[2]) == leader;

@@ -40,7 +40,7 @@ class RaftCommands {
 
     /// What takes its time: another membership, or another leader.
     void ask_leader(const std::shared_ptr<Client>& client, const Words& words) {
-        if (Changes::transfers_to(server_.status.leader, words))
+        if (!server_.is_leader() && Changes::transfers_to(server_.status.leader, words))
             return responder_.answer_now(client, ok_reply);
         if (!server_.is_leader())
             return responder_.answer_now(client, not_leader_reply(server_, 0));

@@ -27,13 +27,13 @@ class ShellCommands {
             return ended({node::detail::Outcome::refused,
                           "kv_server takes snapshots only when they are due"});
         if (command.verb == Asked::backup) return backup_.begin(command.file, std::move(ended));
-        if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
-            return ended({});
         if (!server_.status.leader)
             return ended({node::detail::Outcome::try_again, "no leader is known"});
-        if (server_.status.leader != server_.status.id)
-            return ended({node::detail::Outcome::try_again, ask_the_leader()});
-        begin_change(command, now, std::move(ended));
+        if (server_.status.leader == server_.status.id)
+            return begin_change(command, now, std::move(ended));
+        if (command.verb == Asked::transfer && server_.status.leader == command.member.id)
+            return ended({});
+        ended({node::detail::Outcome::try_again, ask_the_leader()});
     }
 
     /// Called in each turn of the loop.

@@ -597,12 +597,12 @@ TEST_CASE("transfer_begins_when_the_target_has_answered_with_the_whole_log") {
 
 TEST_CASE("transfer_fails_with_its_reason") {
     for (const std::string reason :
-         {"no member", "already the leader", "a learner", "leader changed", "lost its disk",
-          "not connected", "is not responding", "too far behind", "is stopping"}) {
+         {"no member", "a learner", "leader changed", "lost its disk", "not connected",
+          "is not responding", "too far behind", "is stopping"}) {
         Leader leader;
         if (reason == "no member") leader.view.establish({{voter(1), voter(3)}, three_voters});
         if (reason == "a learner") leader.view.change_to({voter(1), learner(2)});
-        leader.transfer(reason == "already the leader" ? 1 : 2, leader.first);
+        leader.transfer(2, leader.first);
         leader.now += 1s;
         if (reason != "is not responding") leader.respond(2, reason == "too far behind" ? 9 : 10);
         if (reason == "leader changed") leader.status.leader.reset();
@@ -751,13 +751,19 @@ TEST_CASE("addition_of_a_wildcard_address_is_refused") {
 
 TEST_CASE("transfer_is_not_done_during_an_automatic_one_to_another_replica") {
     Leader leader;
-    leader.admin.transfer.automatic_target = [](Time) { return ReplicaId{3}; };
-    CHECK(leader.admin.transfer.stay(leader.now).kind == Outcome::try_again);
-    leader.transfer(2, leader.first);
+    leader.admin.transfer.current_target = [](Time) { return ReplicaId{3}; };
+    SUBCASE("the leader is to stay") { leader.transfer(1, leader.first); }
+    SUBCASE("it is asked for later") { leader.transfer(2, leader.first); }
+    SUBCASE("it was asked for earlier") {
+        auto later =
+            std::exchange(leader.admin.transfer.current_target, [](Time) { return std::nullopt; });
+        leader.transfer(2, leader.first);
+        leader.admin.transfer.current_target = later;
+    }
     leader.now += 1ms;
     leader.respond(2);
     CHECK(!leader.advance());
-    CHECK(leader.first.is("try_again", "automatic transfer"));
+    CHECK(leader.first.is("try_again", "in progress"));
     CHECK(!leader.view.get_pending_transfer());
     leader.transfer(3, leader.second);
     leader.now += 1ms;

@@ -168,6 +168,22 @@ TEST_CASE("driver_carries_out_a_transfer_at_once_and_announces_it") {
     CHECK(cluster.leads_within(10ms, 2));
 }
 
+TEST_CASE("driver_begins_no_transfer_until_an_earlier_one_has_timed_out") {
+    Ending request;
+    Prioritized cluster({0, 0, 0});
+    cluster.fail_a_snapshot(3);
+    cluster.leave_an_entry_unapplied(2);
+    SUBCASE("an operator has begun it") { cluster.transfer(1, 2); }
+    SUBCASE("a sick leader has begun it") { cluster.make_sick(1); }
+    cluster.run_for(300ms);
+    cluster[1].transfer({3}, request);
+    REQUIRE(cluster.within(10ms, [&] { return !request.is_open(); }));
+    CHECK(request.is("try_again", "in progress"));
+    cluster.run_for(1s);
+    cluster.transfer(1, 3);
+    CHECK(cluster.leads_within(10ms, 3));
+}
+
 TEST_CASE("driver_defers_a_transfer_for_an_operator") {
     Prioritized cluster({0, 1, 0});
     cluster.run_for(3s);

@@ -164,7 +164,7 @@ TEST_CASE("exit_in_apply_ends_the_process_while_leader_work_submits") {
           }) == 7);
 }
 
-TEST_CASE("advice_names_flags_only_to_a_program_with_flags") {
+TEST_CASE("advice_names_flags_to_any_program") {
     Scratch scratch;
     NodeOptions options = sole_voter(scratch);
     options.directory += "--id";

@@ -211,7 +211,7 @@ TEST_CASE("versions_are_held_until_the_release") {
     cluster.start(1, {1, 2});
     cluster.start(2, {1, 2, 1});
     CHECK(cluster.submit(1, "a") == "a1");
-    CHECK(cluster.waits_for(1, {{2, "runs with --hold-version 1"}}));
+    CHECK(cluster.waits_for(1, {{2, "has stored --hold-version 1, which release-version ends"}}));
     cluster.start(1, {1, 1});
     CHECK(cluster.submit(1, "b") == "a1b1");
     cluster.start(1, {1, 2});

@@ -265,3 +265,17 @@ TEST_CASE("key_with_a_passphrase_is_refused_without_a_prompt") {
     }
     CHECK_THROWS_WITH(written.load(), doctest::Contains("remove its passphrase"));
 }
+
+TEST_CASE("tls_file_in_utf16_is_refused_with_its_cause") {
+    const Issued own("replica", {.is_authority = true});
+    for (const auto file :
+         {&CertificateFiles::ca, &CertificateFiles::certificate, &CertificateFiles::key}) {
+        const WrittenFiles written({&own}, {&own});
+        const std::string& path = written.files.*file;
+        std::string wide = "\xff\xfe";
+        for (const char letter : read_all(path)) wide += {letter, '\0'};
+        std::ofstream(path) << wide;
+        CHECK_THROWS_WITH(written.load(),
+                          (path + ": it looks like UTF-16; save it as UTF-8").c_str());
+    }
+}

@@ -143,7 +143,7 @@ TEST_CASE("upgrade_names_the_member_that_holds_it_back") {
     }
     SUBCASE("a hold") {
         site.members.start(3, {1, 2, 1});
-        expected = {{3}, 2, 1, "runs with --hold-version 1"};
+        expected = {{3}, 2, 1, "has stored --hold-version 1, which release-version ends"};
     }
     SUBCASE("it is down") {
         site.members.said.erase(3);

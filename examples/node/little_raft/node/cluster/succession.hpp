@@ -43,13 +43,15 @@ class Succession {
 
     void on_manual_transfer(ReplicaId to, Time now) {
         placement_.on_manual_transfer(to, now);
-        if (to != status_.id) transport_.announce(placement_.notice());
+        if (to == status_.id) return;
+        attempt_ = {to, status_.term, now + attempt_time_};
+        transport_.announce(placement_.notice());
     }
 
-    /// See LeaderTransfer::automatic_target.
-    std::optional<ReplicaId> automatic_target(Time now) const {
-        if (automatic_.term != status_.term || now >= automatic_.until) return std::nullopt;
-        return automatic_.to;
+    /// See LeaderTransfer::current_target.
+    std::optional<ReplicaId> current_target(Time now) const {
+        if (attempt_.term != status_.term || now >= attempt_.until) return std::nullopt;
+        return attempt_.to;
     }
 
     /// Called before each poll. Lets an ailing leader hand over to a fitter voter. A single failed
@@ -237,7 +239,7 @@ class Succession {
 
     void begin_transfer(ReplicaId to) {
         transport_.transfer_to(to);
-        automatic_ = {to, status_.term, Host::now() + attempt_time_};
+        attempt_ = {to, status_.term, Host::now() + attempt_time_};
     }
 
     void transfer_to(ReplicaId successor) {
@@ -257,7 +259,7 @@ class Succession {
         ReplicaId to;
         Term term;
         Time until;
-    } automatic_ = {};
+    } attempt_ = {};
     LeaderPlacement placement_;
     bool prefers_other_ = false;
     Time refuses_since_ = never, gives_way_at_ = {};

@@ -9,10 +9,21 @@
 #include <ctime>
 #include <filesystem>
 
+#include "../util/text_file.hpp"
 #include "../util/unavailable_file.hpp"
 #include "certificate_trust.hpp"
 
 namespace little_raft::node::detail {
+
+/// Returns why OpenSSL has rejected a file. Its own message does not mention the encoding.
+inline std::string explain_content(const std::string& file, const std::system_error& error) {
+    try {
+        if (std::filesystem::is_regular_file(file)) refuse_utf16(read_all(file));
+    } catch (const std::runtime_error& wrong) {
+        return wrong.what();
+    }
+    return error.code().message();
+}
 
 /// The paths of files in the PEM format.
 struct CertificateFiles {
@@ -38,7 +49,7 @@ struct CertificateFiles {
                     *file + " is encrypted: remove its passphrase, for example with openssl pkey");
             if (const std::string why = why_unavailable(*file); !why.empty())
                 throw UnavailableFileError<std::runtime_error>(*file + ": " + why);
-            throw std::runtime_error(*file + ": " + error.code().message());
+            throw std::runtime_error(*file + ": " + explain_content(*file, error));
         }
         if (SSL_CTX_check_private_key(context.native_handle()) != 1)
             throw std::runtime_error(key + " is not the private key for " + certificate);
