@@ -58,7 +58,8 @@ class TableCost {
     void find_length(const Table& table) {
         std::int64_t present = table.array_size, absent = present + 1;
         if (present > 0 && table.array[present - 1].is_nil()) {
-            probes_ += std::bit_width(static_cast<std::uint64_t>(present)) / 2;
+            probes_ +=
+                static_cast<unsigned>(std::bit_width(static_cast<std::uint64_t>(present)) / 2);
             return;
         }
         for (; has(table, absent); absent *= 2) {
