@@ -111,10 +111,9 @@ TEST_CASE("backup_needs_a_leader") {
     Cluster cluster({.replicas = 2});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));
     cluster.process(1).kill_now();
-    RawConnection client(cluster.client_address(0));
-    REQUIRE(client.send(encode({"RAFT", "SNAPSHOT"}) + encode({"SET", "later", "1"})));
-    CHECK(client.receive_reply().value().starts_with("-TRYAGAIN no leader"));
-    CHECK(client.receive_reply().value().starts_with("-"));  // The write no longer waits for it.
+    CHECK(Client(cluster.client_address(0))
+              .call({"RAFT", "SNAPSHOT"})
+              .starts_with("-TRYAGAIN no leader"));
     CHECK(!std::filesystem::exists(cluster.directory(0) / "backup"));
 }
 
@@ -131,8 +130,10 @@ TEST_CASE("backup_keeps_links") {
     CHECK(std::filesystem::is_symlink(link));
     CHECK(std::filesystem::is_symlink(outside));
     std::filesystem::rename(link, link.string() + ".new");
-    CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).show().find("is a symbolic link") !=
-          std::string::npos);
+    RawConnection client(cluster.client_address(0));
+    REQUIRE(client.send(encode({"RAFT", "SNAPSHOT"}) + encode({"SET", "later", "1"})));
+    CHECK(client.receive_reply().value().find("is a symbolic link") != std::string::npos);
+    CHECK(client.receive_reply().value().starts_with("+OK"));  // It no longer waits for the backup.
 }
 
 TEST_CASE("survives_a_hangup") {

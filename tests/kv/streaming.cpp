@@ -222,7 +222,7 @@ TEST_CASE("streaming_disk_hangs") {
     fill(cluster, keys, "b");
     CHECK(log_says(cluster, 0, "writing a backup: abandoned to free its memory"));
     std::ifstream(draft).close();
-    CHECK(backup.receive_reply().value().starts_with("-TRYAGAIN "));
+    CHECK(backup.receive_reply().value().starts_with("-ERR "));  // A pipe cannot seek.
     CHECK(ask(cluster, 0, {"RAFT", "SNAPSHOT"}).text.ends_with("/backup"));
     CHECK(holds(cluster, 0, keys, "b"));
 }
