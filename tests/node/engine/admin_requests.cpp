@@ -165,8 +165,12 @@ TEST_CASE("request_for_a_transfer_is_refused_only_if_no_attempt_has_begun") {
 TEST_CASE("request_for_a_transfer_to_the_leader_reaches_the_leader") {
     Requesting replica;
     replica.ask(Call::transfer, {{2}}, replica.first);
-    CHECK(replica.first.kind == "done");
     CHECK(replica.sent.size() == 1);
+    replica.reply(0, {Outcome::try_again});  // It is handing over.
+    CHECK(replica.first.is_open());
+    replica.advance(100ms);
+    replica.reply(1, {});
+    CHECK(replica.first.kind == "done");
     replica.status.leader = ReplicaId{1};
     ReplicaId chosen;
     replica.administration.transfer.on_transfer = [&](ReplicaId id, Time) { chosen = id; };
@@ -225,6 +229,7 @@ TEST_CASE("request_waits_for_the_one_before_it_and_takes_none_of_its_replies") {
     CHECK(replica.second.is_open());
     replica.reply(1, {Outcome::refused});
     CHECK(replica.second.kind == "refused");
+    replica.reply(2, {});
     CHECK(replica.third.kind == "done");
     CHECK(replica.requests.is_idle());
 }
@@ -336,6 +341,7 @@ TEST_CASE("request_gives_an_addition_two_seconds_from_its_first_attempt") {
     CHECK(replica.second.is_open());
     replica.advance(1ms);
     CHECK(replica.named() == "442");
+    replica.reply(2, {});
     CHECK(replica.second.kind == "done");
     CHECK(replica.first.is_open());
 }
@@ -358,6 +364,7 @@ TEST_CASE("request_that_needs_an_earlier_addition_holds_back_those_behind_it") {
     }
     replica.ask(Call::remove, {{1}}, last);
     replica.advance(2s);
+    if (replica.named() == "442") replica.reply(2, {});  // The leader confirms the transfer.
     CHECK(replica.named() == expected);
     CHECK(replica.first.is_open());
     CHECK(replica.second.is_open());
