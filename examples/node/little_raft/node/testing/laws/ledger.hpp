@@ -90,6 +90,13 @@ class Ledger {
         return *key.positions.rbegin() < std::min(count, command.applied_before) &&
                keyed_ - key.keyed_before <= setup_.tuning.keys_max;
     }
+    /// Whether the command's key was applied, and has lost its row since then.
+    bool has_evicted_key(std::uint64_t number) const {
+        const Conditions& conditions = conditions_of(number);
+        const auto found = keys_.find(conditions.key);
+        return conditions.sequence == 0 && found != keys_.end() &&
+               keyed_ - found->second.keyed_before > setup_.tuning.keys_max;
+    }
     /// Returns the digest of the last command that was applied with this key, which must be known.
     std::uint64_t last_digest_of(const KeyAndSequence& key) const {
         const std::size_t position = key.second > 0 ? clients_.known.at(key.first).position
@@ -323,14 +330,6 @@ class Ledger {
                          "a command's time comes from a leader's clock", detail);
     }
 
-    /// Whether the key has lost its row at least once, and with it the answer.
-    bool was_evicted(const std::string& text) const {
-        const auto found = keys_.find(text);
-        return found != keys_.end() &&
-               (found->second.positions.size() > 1 ||
-                keyed_ - found->second.keyed_before > setup_.tuning.keys_max);
-    }
-
     /// A key may return once it has left a full table, and is old enough. If evicted keys are kept,
     /// it must also have expired, or have been followed by enough keys to fill all later segments.
     void check_key(const std::string& text, const NodeApplyContext& context) {
@@ -407,8 +406,15 @@ class Ledger {
                          "answer_is_gone is reported only for a command that was applied", detail);
         verdict_.require(!is_retry(number, applied()) || repeats_last_request(number),
                          reused_key_law, detail);
+        if (sequence == 0 && keys_.contains(key)) {
+            const std::set<std::size_t>& uses = keys_.at(key).positions;
+            const auto is_other = [&](std::size_t use) { return is_other_request(command, use); };
+            verdict_.require(!std::ranges::all_of(uses, is_other), reused_key_law, detail);
+            // An answer leaves with its row, and a key that was used again has lost a row before.
+            if (has_evicted_key(number) || uses.size() > 1) return;
+        }
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
-        if (changes_answers() || (sequence == 0 && was_evicted(key))) return;
+        if (changes_answers()) return;
         const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);
         verdict_.require(
             setup_.storage == StateStorage::database && !kept.contains({key, sequence}),

@@ -19,6 +19,7 @@ class RefusalLaws {
         ReplicaProcess* run;
         bool has_novelty;
         std::size_t applied_here;
+        bool has_evicted_key;
         bool has_version = true;      ///< The replica had the version that the command needs.
         bool has_begun_term = false;  ///< The leader of its `in_term` had begun its work.
     };
@@ -45,7 +46,8 @@ class RefusalLaws {
             .number = command.number,
             .run = at.run(),
             .has_novelty = world_.upgrade_laws && novelty_of(command) != Novelty::none,
-            .applied_here = at.run()->machine.count()};
+            .applied_here = at.run()->machine.count(),
+            .has_evicted_key = ledger_.has_evicted_key(command.number)};
         if (conditions.needs_version > first_node_version)
             submission.has_version = at.status().node_version >= conditions.needs_version;
         if (conditions.in_term) {
@@ -72,6 +74,8 @@ class RefusalLaws {
     /// Called in the process of the command's replica.
     void on_error(const Submission& submission, const NodeError& error) {
         const Refusal reason = reason_of(error);
+        if (submission.has_evicted_key && error.is_answer_gone())
+            ++world_.reached["a retry of an evicted key"];
         if (reason == Refusal::other) return;
         auto detail = [&] {
             return fmt::format("command {}: {}", submission.number, error.what());
