@@ -103,6 +103,22 @@ struct Line {
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Line, amount, vote)
 
+/// Its tag decides whether its value is Digits or a Vote.
+struct Setting {
+    bool is_vote = false;
+    Line line = {};
+};
+void from_json(const web::json& from, Setting& to) {
+    if (from.at("is_vote").get_to(to.is_vote))
+        from.at("value").get_to(to.line.vote);
+    else
+        from.at("value").get_to(to.line.amount);
+}
+void to_json(web::json& to, const Setting& from) {
+    to = {{"is_vote", from.is_vote},
+          {"value", from.is_vote ? web::json(from.line.vote) : web::json(from.line.amount)}};
+}
+
 struct Point {
     int x = 0;
 };
@@ -275,14 +291,22 @@ TEST_CASE("json_tries_an_alternative_without_an_exception") {
 }
 
 TEST_CASE("json_probes_a_conversion_once_for_a_whole_list") {
-    const web::json line{{"amount", "05"}, {"vote", "YES"}};
-    web::json lines(1000, line);
     Digits::refusals = 0;
     CHECK(read_as<std::vector<Digits>>(web::json(1000, "05").dump()) ==
           web::json(1000, "5").dump());
-    CHECK(read_as<std::vector<Line>>(lines.dump()).starts_with(R"([{"amount":"5","vote":"yes"})"));
-    CHECK(Digits::refusals == 2);
+    CHECK(Digits::refusals == 1);
+    CHECK(read_as<std::vector<std::pair<Digits, Vote>>>(R"([["05", "yse"]])") ==
+          "the field /0/1 has an invalid value");
+}
 
+TEST_CASE("json_checks_the_fields_of_each_item_of_a_list") {
+    CHECK(read_as<std::vector<Setting>>(
+              R"([{"is_vote": false, "value": "05"}, {"is_vote": true, "value": "yse"}])") ==
+          "the field /1/value has an invalid value");
+
+    const web::json line{{"amount", "05"}, {"vote", "YES"}};
+    web::json lines(1000, line);
+    CHECK(read_as<std::vector<Line>>(lines.dump()).starts_with(R"([{"amount":"5","vote":"yes"})"));
     lines[999]["vote"] = "yse";
     CHECK(read_as<std::vector<Line>>(lines.dump()) == "the field /999/vote has an invalid value");
     lines[999] = line;

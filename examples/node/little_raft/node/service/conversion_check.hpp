@@ -33,7 +33,7 @@ class ConversionCheck {
  public:
     /// Throws or returns as read_json does.
     static bool run(const json& given, const json& kept, Conversion convert, const Place& place) {
-        if (given.is_string() && !place.is_strict && is_checked(place, convert, "")) return true;
+        if (given.is_string() && !place.is_strict && checks_itself(convert, place)) return true;
         if (is_kept(given, kept)) return true;
         if (!place.expect(!place.is_strict, "has an invalid value")) return false;
         ConversionCheck(given, kept, convert).check(given, {}, place);
@@ -58,11 +58,10 @@ class ConversionCheck {
     ConversionCheck(const json& given, const json& kept, Conversion convert)
         : given_(given), kept_(kept), convert_(convert) {}
 
-    /// Whether an earlier item of the list has shown that the conversion checks this path itself.
-    static bool is_checked(const Place& place, Conversion convert, std::string_view path) {
-        return place.checked && std::ranges::any_of(*place.checked, [&](const auto& one) {
-                   return one.first == convert && one.second == path;
-               });
+    /// Whether the conversion has refused nonsense in place of an earlier item of the list. Only a
+    /// probe of a whole value holds for others, because the type of a field may depend on a tag.
+    static bool checks_itself(Conversion convert, const Place& place) {
+        return place.checking && std::ranges::count(*place.checking, convert) > 0;
     }
 
     static const json* find(const json& whole, const Path& path) {
@@ -120,10 +119,10 @@ class ConversionCheck {
 
     /// Refuses the value at this path if nonsense in its place converts to the same result.
     void probe(const Path& path, const Place& place) {
+        const bool is_whole = path.exact.empty();
+        if (is_whole && checks_itself(convert_, place)) return;
         const json* kept = find(kept_, path);
-        const std::string shared = path.shared.to_string();
-        if (kept && is_checked(place, convert_, shared)) return;
-        const auto [fallback, is_new] = fallbacks_.try_emplace(shared);
+        const auto [fallback, is_new] = fallbacks_.try_emplace(path.shared.to_string());
         if (!is_new && (!kept || fallback->second != text_of(*kept))) return;
         place.require(++probes_ <= probes_max,
                       "must be spelled as it is in responses, because too many other fields use a "
@@ -133,10 +132,8 @@ class ConversionCheck {
         try {
             probed = convert_(probed);
         } catch (const std::exception&) {
-            // The conversion checks this value itself. A map's keys must not fill the list.
-            if (kept && place.checked && place.checked->size() < probes_max)
-                place.checked->emplace_back(convert_, shared);
-            return;
+            if (is_whole && place.checking) place.checking->push_back(convert_);
+            return;  // The conversion checks this value itself.
         }
         place.require(probed != kept_, kept || place.index ? "has an invalid value" : "is unknown");
         if (const json* found = find(probed, path)) fallback->second = text_of(*found);

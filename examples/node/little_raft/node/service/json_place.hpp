@@ -8,8 +8,6 @@ namespace little_raft::node::detail::web {
 
 /// Runs a user's from_json, and then the matching to_json.
 using Conversion = json (*)(const json&);
-/// The JSON pointers at which a conversion has refused nonsense; see ConversionCheck.
-using CheckedPaths = std::vector<std::pair<Conversion, std::string>>;
 
 struct Place {
     const Place* outer = nullptr;
@@ -21,8 +19,8 @@ struct Place {
     std::string_view caller = outer ? outer->caller : std::string_view();
     /// Another reading follows if this one fails, so a mismatch needs no message and no exception.
     bool is_attempt = outer && outer->is_attempt;
-    /// The items of a list share this.
-    CheckedPaths* checked = outer ? outer->checked : nullptr;
+    /// The conversions that have refused nonsense, for all items of a list; see ConversionCheck.
+    std::vector<Conversion>* checking = outer ? outer->checking : nullptr;
 
     Place strictly() const {
         Place strict = *this;

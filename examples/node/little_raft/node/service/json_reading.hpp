@@ -223,8 +223,8 @@ bool read_value(const json& from, T& value, const Place& of_list) {
     if (!place.expect(JsonMap<T> ? from.is_object() : from.is_array(),
                       JsonMap<T> ? "must be a JSON object" : "must be a JSON array"))
         return false;
-    CheckedPaths checked;
-    if (!place.checked) place.checked = &checked;
+    std::vector<Conversion> checking;
+    if (!place.checking) place.checking = &checking;
     value.clear();
     for (auto given = from.begin(); given != from.end(); ++given) {
         const std::size_t count = value.size();
