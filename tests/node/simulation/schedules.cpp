@@ -27,6 +27,22 @@ void run_share_with_options(std::uint64_t number) {
                   share);
 }
 
+/// Many steps submit keys, which overflow both tiers of the table. The clocks agree, because the
+/// ledger must know a key's age to see that it was forgotten too early.
+Schedule draw_key_schedule(std::uint64_t seed) {
+    Schedule schedule = draw_schedule(seed);
+    Random random(mix(seed, 7));
+    Setup& setup = schedule.setup;
+    setup.clocks_differ = false;
+    setup.uses_time = true;
+    setup.tuning.keys_max = 2;
+    setup.tuning.key_segments_max = 2 + random.index(3);
+    setup.tuning.key_age_kept = draw_one_of(random, {1s, 3600s});
+    for (Step& step : schedule.steps)
+        if (step.kind == Step::submit) step.kind = Step::submit_with_keys;
+    return schedule;
+}
+
 using Values = std::map<std::string, std::int64_t>;
 
 /// A new field of NodeOptions stops the compilation here. Let draw_options() draw it, or put it
@@ -98,6 +114,11 @@ TEST_CASE("schedules_4") { run_usual_share(4); }
 TEST_CASE("schedules_with_drawn_options_1") { run_share_with_options(1); }
 
 TEST_CASE("schedules_with_drawn_options_2") { run_share_with_options(2); }
+
+TEST_CASE("schedules_with_evicted_keys") {
+    run_schedules(locks_subject(), from_seed(1, draw_key_schedule), 100,
+                  {"a retry of an evicted key", "a refusal for too many keys", "a reused key"});
+}
 
 // All replicas restart with a new program 64 ms after a transfer for a priority.
 TEST_CASE("backoff_may_be_forgotten_when_all_replicas_are_down_at_once") {

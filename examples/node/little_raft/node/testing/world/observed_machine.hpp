@@ -64,7 +64,7 @@ class ObservedMachine final : public WatchedMachine {
         auto apply = [this](std::string_view bytes, const NodeApplyContext& context = {}) {
             auto command = decoded<ObservedCommand>(bytes, "a command");
             spend(command.cost);
-            return take(ObservedInput::of(std::move(command), context));
+            return take(std::move(command), context);
         };
         service.apply = apply;
         if (!world_.setup.uses_time) return;
@@ -79,18 +79,19 @@ class ObservedMachine final : public WatchedMachine {
             require(due && *due <= context.time, "a timer fires only when it is due");
             ++world_.reached["a timer"];
             record_timer();
-            return take(ObservedInput::of(std::nullopt, context));
+            return take(std::nullopt, context);
         };
     }
 
     /// Applies a command or a timer, and reports it to the ledger.
-    Answer take(const ObservedInput& input) {
+    Answer take(std::optional<ObservedCommand> command, const NodeApplyContext& context) {
+        const ObservedInput input = ObservedInput::of(std::move(command), context);
         const std::size_t position = checked_count();
         record_kept_answer(position);
         const Answer user_answer = state_.apply(input);
         if (is_watched())
             world_.ledger.on_apply(
-                position, input.number_in_ledger(), input.context(),
+                position, input.number_in_ledger(), context,
                 input.command ? world_.subject.describe_answer(user_answer) : "");
         if (storage_ == StateStorage::database) {
             database_.append(to_bytes(input));
