@@ -1,6 +1,7 @@
 // How long the digests of evicted keys last, and what a snapshot keeps of them.
 #include "little_raft/node/engine/state/evicted_keys.hpp"
 
+#include "little_raft/node/util/printable.hpp"
 #include "tests/node/fixtures/keys.hpp"
 #include "tests/node/fixtures/parts.hpp"
 

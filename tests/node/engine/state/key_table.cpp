@@ -186,3 +186,11 @@ TEST_CASE("missing_answers_of_keys_and_clients_are_each_listed_once") {
         CHECK(listed.size() == keys + clients);
     }
 }
+
+TEST_CASE("a_longer_key_does_not_double_the_memory_of_its_row") {
+    KeyTable table(Tuning{.keys_max = 1, .key_age_min = 0s});
+    const std::string longest(key_bytes_max, 'k');
+    REQUIRE(add_key(table, longest.substr(1), {}));
+    REQUIRE(add_key(table, longest, {}));
+    CHECK(table[table.find(longest)].key.capacity() < key_bytes_max + 16);
+}

@@ -149,7 +149,9 @@ class KeyRows {
     }
 
     void set_key(Place place, std::string_view key) {
-        rows_.change(place).key = key;
+        std::string& own = rows_.change(place).key;
+        // A string that grows in place would double its memory.
+        key.size() <= own.capacity() ? own = key : own = std::string(key);
         insert({hash_of(key), place});
     }
     void insert(Slot added) {
