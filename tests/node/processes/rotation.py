@@ -147,7 +147,7 @@ def test_bad_certificates(c):
               ("cert", issue("early", "ours", DAY), "is only valid from"),
               ("cert", issue("server", "ours", usage="serverAuth"), "purpose"),
               ("cert", foreign, "cannot be verified"), ("ca", foreign / "ca", "cannot be verified"),
-              ("key", foreign / "key", "/key: "), ("key", pathlib.Path("locked"), "/key: "),
+              ("key", foreign / "key", "/key: "), ("key", pathlib.Path("locked"), "passphrase"),
               ("ca", pathlib.Path("secret"), "/ca: "), ("cert", None, "there is no file")]
 
     def start(i, directory):
