@@ -49,4 +49,4 @@ jobs:
 
       - name: Compile FileStorage
         if: runner.os == 'macOS'
-        run: c++ -std=c++20 -fsyntax-only -I. -x c++ examples/file_storage.hpp
+        run: c++ -std=c++20 -fsyntax-only -I. -x c++ examples/addons/little_raft_file_storage.hpp

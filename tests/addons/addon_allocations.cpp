@@ -1,11 +1,11 @@
-// The allocations that a write costs with AnsweringMachine, encoding.hpp and FileStorage together.
+// The allocations that a write costs with AnsweringMachine, little_raft_encoding.hpp and FileStorage together.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
 #include <new>
 
-#include "../../examples/answering.hpp"
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 
 namespace {
 std::uint64_t allocations = 0;

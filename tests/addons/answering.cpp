@@ -1,6 +1,6 @@
 // The outcomes of an AnsweringMachine's calls: in single situations, in clusters with faults that
 // rapidcheck generates, and under start().
-#include "../../examples/answering.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
 
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
@@ -12,7 +12,7 @@
 #include <future>
 #include <thread>
 
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/memory_disk.hpp"
 #include "../testing/random.hpp"
 

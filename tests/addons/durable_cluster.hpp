@@ -1,4 +1,4 @@
-// A simulated cluster that uses the add-ons together: messages travel as bytes of encoding.hpp,
+// A simulated cluster that uses the add-ons together: messages travel as bytes of little_raft_encoding.hpp,
 // a FileStorage keeps each log and snapshot, and the members can change.
 #pragma once
 
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/memory_disk.hpp"
 #include "../testing/random.hpp"
 

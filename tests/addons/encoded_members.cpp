@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-#include "../../examples/encoding.hpp"
+#include "../../examples/addons/little_raft_encoding.hpp"
 
 namespace {
 

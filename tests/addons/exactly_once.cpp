@@ -1,6 +1,6 @@
 // ExactlyOnceMachine: what a retry gets, what is stored, and how a program that used an
 // AnsweringMachine switches to it. together.cpp runs it under random faults.
-#include "../../examples/exactly_once.hpp"
+#include "../../examples/addons/little_raft_exactly_once.hpp"
 
 #include <doctest/doctest.h>
 

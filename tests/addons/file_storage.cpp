@@ -2,7 +2,7 @@
 // crash, a power loss or a failing disk leaves.
 //
 // Labels: slow
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 
 #include <doctest/doctest.h>
 #include <sys/resource.h>
@@ -17,9 +17,9 @@
 #include <string>
 #include <thread>
 
-#include "../../examples/answering.hpp"
-#include "../../examples/sessions.hpp"
-#include "../../examples/syncs_beside.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
+#include "../../examples/addons/little_raft_syncs_beside.hpp"
 #include "../testing/contracts.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // The files that a FileStorage must refuse, and those that it must still open.
 #include <doctest/doctest.h>
 
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/memory_disk.hpp"
 
 namespace {

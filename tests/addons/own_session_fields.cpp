@@ -1,9 +1,9 @@
-// Before sessions.hpp listed its fields for encoding.hpp, programs had to do that themselves. Their
+// Before little_raft_sessions.hpp listed its fields for little_raft_encoding.hpp, programs had to do that themselves. Their
 // lists must still compile, and must still decide the format of their files.
 #include <doctest/doctest.h>
 
-#include "../../examples/encoding.hpp"
-#include "../../examples/sessions.hpp"
+#include "../../examples/addons/little_raft_encoding.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
 
 namespace little_raft {
 

@@ -2,9 +2,9 @@
 // cannot read stops the replica, and a request that lacks its session is not applied.
 #include <doctest/doctest.h>
 
-#include "../../examples/answering.hpp"
-#include "../../examples/file_storage.hpp"
-#include "../../examples/sessions.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
 #include "../testing/memory_disk.hpp"
 
 namespace {

@@ -1,8 +1,8 @@
-// Exactly once, by examples/sessions.hpp [PhD 6.3]: sentence by sentence, against a model on all
+// Exactly once, by examples/addons/little_raft_sessions.hpp [PhD 6.3]: sentence by sentence, against a model on all
 // short logs, in snapshots whole and damaged, and in clusters whose clients ask again.
 //
 // Labels: slow long_with_sanitizers
-#include "../../examples/sessions.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
 
 #include <doctest/doctest.h>
 
@@ -792,7 +792,7 @@ TEST_CASE("a machine that saves its snapshots without the sessions is told so") 
 namespace {
 using File = std::optional<lr::Snapshot<std::string>>;
 
-/// As sessions.hpp says: who saves stands above. The file outlives it.
+/// As little_raft_sessions.hpp says: who saves stands above. The file outlives it.
 struct Saved : Bank {
     explicit Saved(File& on_disk) : file(on_disk) {}
     std::optional<lr::Snapshot<std::string>> get_snapshot() { return file; }

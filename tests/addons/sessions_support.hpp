@@ -1,4 +1,4 @@
-// What the tests of examples/sessions.hpp share: a machine that knows whether it was called twice
+// What the tests of examples/addons/little_raft_sessions.hpp share: a machine that knows whether it was called twice
 // for the same request, and a model of sessions that remembers everything.
 #pragma once
 
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "../../examples/sessions.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
 
 namespace sessions {
 

@@ -1,5 +1,5 @@
 // Sessions, AnsweringMachine and ExactlyOnceMachine, each combined with snapshots, membership
-// changes, encoding.hpp and FileStorage, in clusters that lose power and replace a member.
+// changes, little_raft_encoding.hpp and FileStorage, in clusters that lose power and replace a member.
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
@@ -8,9 +8,9 @@
 #include <deque>
 #include <map>
 
-#include "../../examples/answering.hpp"
-#include "../../examples/exactly_once.hpp"
-#include "../../examples/sessions.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_exactly_once.hpp"
+#include "../../examples/addons/little_raft_sessions.hpp"
 #include "durable_cluster.hpp"
 
 namespace {

@@ -18,8 +18,8 @@
 #include <string_view>
 #include <vector>
 
-#include "../../examples/encoding.hpp"
-#include "../../examples/syncs_beside.hpp"
+#include "../../examples/addons/little_raft_encoding.hpp"
+#include "../../examples/addons/little_raft_syncs_beside.hpp"
 #include "../testing/check_storage.hpp"
 
 namespace little_raft::testing::detail {

@@ -9,7 +9,7 @@
 #include <string>
 #include <variant>
 
-#include "../../examples/exactly_once.hpp"
+#include "../../examples/addons/little_raft_exactly_once.hpp"
 #include "../testing/contracts.hpp"
 
 using namespace little_raft::testing;

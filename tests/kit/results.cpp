@@ -18,7 +18,7 @@
 #include <expected>
 #endif
 
-#include "../../examples/answering.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
 #include "../testing/little_raft_testing.hpp"
 
 using namespace little_raft::testing;

@@ -3,7 +3,7 @@
 // Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/contracts.hpp"
 #include "../testing/swarm.hpp"
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <unordered_set>
 
-#include "../../examples/answering.hpp"
-#include "../../examples/file_storage.hpp"
+#include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/contracts.hpp"
 #include "../testing/swarm.hpp"
 

@@ -11,7 +11,7 @@
 
 namespace little_raft {
 template <class T>
-struct RaftCall;  // See answering.hpp.
+struct RaftCall;  // See little_raft_answering.hpp.
 }  // namespace little_raft
 
 namespace little_raft::testing::detail {

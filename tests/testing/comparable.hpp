@@ -15,7 +15,7 @@
 
 namespace little_raft {
 template <class D, class A>
-struct SessionedSnapshot;  // See examples/sessions.hpp.
+struct SessionedSnapshot;  // See examples/addons/little_raft_sessions.hpp.
 }
 
 namespace little_raft::testing::detail {

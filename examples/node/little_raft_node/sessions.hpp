@@ -1,2 +1,2 @@
 // An installation has that file in the place of this one.
-#include "../../sessions.hpp"  // IWYU pragma: export
+#include "../../addons/little_raft_sessions.hpp"  // IWYU pragma: export

@@ -7,10 +7,10 @@
 
 #define F_FULLFSYNC 51
 
-#include "examples/answering.hpp"
-#include "examples/exactly_once.hpp"
-#include "examples/file_storage.hpp"
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_answering.hpp"
+#include "examples/addons/little_raft_exactly_once.hpp"
+#include "examples/addons/little_raft_file_storage.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "tests/testing/contracts.hpp"
 #include "tests/testing/little_raft_testing.hpp"
 

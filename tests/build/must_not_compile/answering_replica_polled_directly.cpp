@@ -1,6 +1,6 @@
 // expect: call machine.poll\(replica, now\) or machine.start\(replica\)
 // The replica's own poll would never end a call that is overdue.
-#include "examples/answering.hpp"
+#include "examples/addons/little_raft_answering.hpp"
 #include "minimal.hpp"
 
 struct Counter {

@@ -1,6 +1,6 @@
 // expect: inside an ExactlyOnceMachine must not have get_snapshot
 // A snapshot that the machine saves by itself would lack the sessions.
-#include "examples/exactly_once.hpp"
+#include "examples/addons/little_raft_exactly_once.hpp"
 
 struct Counter {
     using Transition = int;

@@ -1,6 +1,6 @@
 // expect: call machine.poll\(replica, now\) or machine.start\(replica\)
 // The replica's own start would never end a call that is overdue.
-#include "examples/exactly_once.hpp"
+#include "examples/addons/little_raft_exactly_once.hpp"
 #include "minimal.hpp"
 
 struct Counter {

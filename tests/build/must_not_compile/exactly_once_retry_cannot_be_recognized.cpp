@@ -1,6 +1,6 @@
 // expect: to tell a retry from a different transition
 // Without a way to compare transitions, a reused sequence number would return another's answer.
-#include "examples/exactly_once.hpp"
+#include "examples/addons/little_raft_exactly_once.hpp"
 
 struct Add {
     int amount = 0;

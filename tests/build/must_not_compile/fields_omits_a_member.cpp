@@ -1,6 +1,6 @@
 // expect: fields\(\) must list all members .* bytes.omit
 // A struct has gained a member, and its fields() has not.
-#include "examples/encoding.hpp"
+#include "examples/addons/little_raft_encoding.hpp"
 
 struct Payment {
     int amount = 0, fee = 0;

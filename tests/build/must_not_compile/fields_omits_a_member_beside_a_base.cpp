@@ -1,6 +1,6 @@
 // expect: fields\(\) must list all members .* bytes.omit
 // The base has two members, so the call has as many arguments as the struct has parts.
-#include "examples/encoding.hpp"
+#include "examples/addons/little_raft_encoding.hpp"
 
 struct Base {
     int id, client;

@@ -1,6 +1,6 @@
 // expect: EncodesAnswers needs .* decode_answer\(std::string_view\) const
 // encode_answer without decode_answer.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::SnapshotMachine {

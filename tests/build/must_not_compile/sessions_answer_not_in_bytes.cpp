@@ -1,6 +1,6 @@
 // expect: EncodesAnswers needs std::string encode_answer\(const Answer&\) const
 // The snapshots are bytes, and nobody says how an answer becomes some.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Balance {

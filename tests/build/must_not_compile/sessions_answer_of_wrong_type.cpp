@@ -1,6 +1,6 @@
 // expect: RegistersAnswers needs void register_answer\(const SessionAnswer<Answer>&\)
 // The machine answers an int, and wants to be told of a string.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

@@ -1,6 +1,6 @@
 // expect: use ExactlyOnceMachine<M> from <little_raft_exactly_once.hpp>
 // The two wrappers do not nest, and a third one does the work of both.
-#include "examples/exactly_once.hpp"
+#include "examples/addons/little_raft_exactly_once.hpp"
 
 struct Counter {
     using Transition = int;

@@ -1,6 +1,6 @@
 // expect: Sessionable machine needs std::vector<Sessioned<Transition>> get_pending_transitions
 // What is handed over is neither a transition nor one of a session.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

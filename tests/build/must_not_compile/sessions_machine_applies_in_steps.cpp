@@ -1,6 +1,6 @@
 // expect: must apply a transition in one call
 // Sessions would take the first step's result for the answer, and never apply the rest.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

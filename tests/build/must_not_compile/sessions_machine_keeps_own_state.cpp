@@ -1,6 +1,6 @@
 // expect: must not save its state by itself
 // Sessions would hide these members from the replica, which would apply everything twice.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

@@ -2,7 +2,7 @@
 // expect: must keep its snapshots in memory
 // expect: must not hand its state to a worker
 // Sessions would hide these members from the replica.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Streaming : minimal::SnapshotMachine {

@@ -1,6 +1,6 @@
 // expect: needs void apply_transition\(const Transition&\)
 // Sessions over a machine that is none: apply_transition is missing.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine {

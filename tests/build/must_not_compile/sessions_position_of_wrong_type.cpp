@@ -1,6 +1,6 @@
 // expect: needs void register_raft_position\(LogPosition\)
 // The machine below Sessions takes an index for a position.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Positioned : minimal::Machine {

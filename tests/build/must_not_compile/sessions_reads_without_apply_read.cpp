@@ -1,6 +1,6 @@
 // expect: LinearizableReads needs void apply_read\(const Read&\)
 // Sessions over a machine with a part of LinearizableReads: it must not quietly lose it.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

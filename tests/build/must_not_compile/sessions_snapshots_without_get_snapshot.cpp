@@ -1,6 +1,6 @@
 // expect: Snapshotting .* get_snapshot\(\) .* if its Storage has no save_raft_snapshot
 // Sessions must not hide that neither its machine nor the storage keeps the snapshot.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

@@ -1,6 +1,6 @@
 // expect: Snapshot<SnapshotData, Membership> where the members can change
 // The machine below Sessions takes the members in create_snapshot, but does not return them.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

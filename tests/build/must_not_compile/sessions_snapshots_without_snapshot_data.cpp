@@ -1,6 +1,6 @@
 // expect: a Snapshotting machine needs using SnapshotData =
 // Sessions over a machine with a part of Snapshotting: the type is missing.
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "minimal.hpp"
 
 struct Machine : minimal::Machine {

@@ -1,6 +1,6 @@
 // expect: this type cannot be encoded; write void fields
 // A FileStorage must not skip a snapshot that it cannot encode.
-#include "examples/file_storage.hpp"
+#include "examples/addons/little_raft_file_storage.hpp"
 
 struct State {
     int value = 0;

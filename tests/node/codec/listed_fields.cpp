@@ -5,9 +5,9 @@
 #include <deque>
 #include <functional>
 
-#include "examples/answering.hpp"
-#include "examples/encoding.hpp"
-#include "examples/sessions.hpp"
+#include "examples/addons/little_raft_answering.hpp"
+#include "examples/addons/little_raft_encoding.hpp"
+#include "examples/addons/little_raft_sessions.hpp"
 #include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/transport/endpoint.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <csignal>
 
-#include "examples/file_storage.hpp"
+#include "examples/addons/little_raft_file_storage.hpp"
 #include "little_raft/node/storage/storage.hpp"
 #include "little_raft/node/testing/common/temporary_directory.hpp"
 #include "tests/support/broken_disk.hpp"

@@ -11,7 +11,7 @@
 //     counter.submit(5, 1s, [](little_raft::RaftCallStatus status, const int* sum) { ... });
 //     counter.start(replica);  // or counter.poll(replica, now) in your event loop
 //
-// A call is neither retried nor forwarded to the leader, and exactly_once.hpp makes it safe for a
+// A call is neither retried nor forwarded to the leader, and little_raft_exactly_once.hpp makes it safe for a
 // client to retry. See guide/clients.md.
 //
 // Copy this file next to little_raft.hpp; it needs nothing else.
@@ -143,7 +143,7 @@ struct RaftCall {
     }
 };
 
-/// Lists the fields of a call for encoding.hpp.
+/// Lists the fields of a call for little_raft_encoding.hpp.
 template <class T>
 void fields(auto& bytes, RaftCall<T>& call) {
     bytes(call.id, call.transition);
