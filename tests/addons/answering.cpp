@@ -13,8 +13,8 @@
 #include <thread>
 
 #include "../../examples/addons/little_raft_file_storage.hpp"
-#include "../testing/memory_disk.hpp"
-#include "../testing/random.hpp"
+#include "../testing/little_raft_testing/components/memory_disk.hpp"
+#include "../testing/little_raft_testing/util/random.hpp"
 
 using namespace little_raft;
 using namespace std::chrono_literals;

@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "../../examples/addons/little_raft_file_storage.hpp"
-#include "../testing/memory_disk.hpp"
-#include "../testing/random.hpp"
+#include "../testing/little_raft_testing/components/memory_disk.hpp"
+#include "../testing/little_raft_testing/util/random.hpp"
 
 namespace durable_cluster {
 

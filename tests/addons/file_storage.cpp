@@ -20,7 +20,7 @@
 #include "../../examples/addons/little_raft_answering.hpp"
 #include "../../examples/addons/little_raft_sessions.hpp"
 #include "../../examples/addons/little_raft_syncs_beside.hpp"
-#include "../testing/contracts.hpp"
+#include "../testing/little_raft_testing/components/contracts.hpp"
 
 namespace {
 

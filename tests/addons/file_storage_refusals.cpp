@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "../../examples/addons/little_raft_file_storage.hpp"
-#include "../testing/memory_disk.hpp"
+#include "../testing/little_raft_testing/components/memory_disk.hpp"
 
 namespace {
 

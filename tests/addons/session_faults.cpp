@@ -5,7 +5,7 @@
 #include "../../examples/addons/little_raft_answering.hpp"
 #include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../../examples/addons/little_raft_sessions.hpp"
-#include "../testing/memory_disk.hpp"
+#include "../testing/little_raft_testing/components/memory_disk.hpp"
 
 namespace {
 

@@ -72,7 +72,7 @@ END
     local word bounds=() others=()
     for word; do
         if [[ $word =~ ^[a-z_]+=[0-9]+$ ]]; then
-            grep -q "{\"${word%%=*}\", &Bounds::" tests/testing/explore.hpp || usage_error "explore has no bound '${word%%=*}'"
+            grep -q "{\"${word%%=*}\", &Bounds::" tests/testing/little_raft_testing/search/explore.hpp || usage_error "explore has no bound '${word%%=*}'"
             bounds+=("$word")
         elif [[ $word == -* ]]; then
             others+=("$word")

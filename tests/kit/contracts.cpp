@@ -1,7 +1,7 @@
 // The checks of users' own types: each passes what is right, and catches what is planted.
 //
 // Labels: slow long_with_sanitizers
-#include "../testing/contracts.hpp"
+#include "../testing/little_raft_testing/components/contracts.hpp"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

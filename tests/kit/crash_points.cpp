@@ -20,7 +20,7 @@
 
 #include "../../examples/addons/little_raft_encoding.hpp"
 #include "../../examples/addons/little_raft_syncs_beside.hpp"
-#include "../testing/check_storage.hpp"
+#include "../testing/little_raft_testing/components/check_storage.hpp"
 
 namespace little_raft::testing::detail {
 void fields(auto& bytes, Command& command) { bytes(command.id); }

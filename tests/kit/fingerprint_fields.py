@@ -1,4 +1,4 @@
-"""The inventory in tests/testing/fingerprint.hpp must name exactly the fields of the replica's state and of its messages.
+"""The inventory in tests/testing/little_raft_testing/simulator/fingerprint.hpp must name exactly the fields of the replica's state and of its messages.
 
 The exhaustive search skips a state whose fingerprint it has seen, so a field that the fingerprint overlooks hides states without
 any warning. The fields come from clang's syntax tree. Usage: fingerprint_fields.py CLANG
@@ -38,7 +38,7 @@ def fields_of_state(header):
 
 
 def fields_of_inventory():
-    text = (ROOT / "tests/testing/fingerprint.hpp").read_text()
+    text = (ROOT / "tests/testing/little_raft_testing/simulator/fingerprint.hpp").read_text()
     rows = re.findall(r"^//   (\w+): (.*(?:\n//     .*)*)", text, re.MULTILINE)
     return {f"{name}::{field}" for name, fields in rows for field in re.findall(r"\w+", fields)}
 

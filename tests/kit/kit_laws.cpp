@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "../testing/invariants.hpp"
-#include "../testing/subject.hpp"
+#include "../testing/little_raft_testing/invariants/invariants.hpp"
+#include "../testing/little_raft_testing/model/subject.hpp"
 
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;

@@ -13,8 +13,8 @@
 #include <string>
 
 #include "../support/sanitized.hpp"
-#include "../testing/contracts.hpp"
-#include "../testing/swarm.hpp"
+#include "../testing/little_raft_testing/components/contracts.hpp"
+#include "../testing/little_raft_testing/search/swarm.hpp"
 
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "../testing/subject.hpp"
+#include "../testing/little_raft_testing/model/subject.hpp"
 
 namespace machines {
 

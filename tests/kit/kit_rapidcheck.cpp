@@ -20,7 +20,7 @@
 #include <variant>
 #include <vector>
 
-#include "../testing/rapidcheck.hpp"
+#include "../testing/little_raft_testing/rapidcheck.hpp"
 
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;

@@ -10,7 +10,7 @@
 #include <variant>
 
 #include "../../examples/addons/little_raft_exactly_once.hpp"
-#include "../testing/contracts.hpp"
+#include "../testing/little_raft_testing/components/contracts.hpp"
 
 using namespace little_raft::testing;
 namespace lr = little_raft;

@@ -2,7 +2,7 @@
 // orders of small histories, and by how much work it does.
 //
 // Labels: slow long_with_sanitizers
-#include "../testing/linearizability.hpp"
+#include "../testing/little_raft_testing/invariants/linearizability.hpp"
 
 #include <doctest/doctest.h>
 
@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "../support/sanitized.hpp"
-#include "../testing/random.hpp"
+#include "../testing/little_raft_testing/util/random.hpp"
 
 namespace {
 

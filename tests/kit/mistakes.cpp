@@ -10,9 +10,9 @@
 #include <utility>
 #include <variant>
 
-#include "../testing/check_machine.hpp"
-#include "../testing/check_snapshots.hpp"
-#include "../testing/swarm.hpp"
+#include "../testing/little_raft_testing/components/check_machine.hpp"
+#include "../testing/little_raft_testing/components/check_snapshots.hpp"
+#include "../testing/little_raft_testing/search/swarm.hpp"
 
 using namespace little_raft::testing;
 using little_raft::testing::detail::steps_of;

@@ -1,7 +1,7 @@
 // How reports print users' values. No type may cause a compile error.
 //
 // Labels: long_with_sanitizers
-#include "../testing/printed.hpp"
+#include "../testing/little_raft_testing/values/printed.hpp"
 
 #include <doctest/doctest.h>
 

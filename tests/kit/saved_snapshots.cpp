@@ -4,8 +4,8 @@
 #include <doctest/doctest.h>
 
 #include "../../examples/addons/little_raft_file_storage.hpp"
-#include "../testing/contracts.hpp"
-#include "../testing/swarm.hpp"
+#include "../testing/little_raft_testing/components/contracts.hpp"
+#include "../testing/little_raft_testing/search/swarm.hpp"
 
 using namespace little_raft::testing;
 namespace lr = little_raft;

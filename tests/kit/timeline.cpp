@@ -1,7 +1,7 @@
 // The timeline of the test kit: what must be in the file that people look for a bug with.
 //
 // Labels: slow long_with_sanitizers
-#include "../testing/timeline.hpp"
+#include "../testing/little_raft_testing/report/timeline.hpp"
 
 #include <doctest/doctest.h>
 

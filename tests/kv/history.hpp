@@ -9,7 +9,7 @@
 #include <array>
 #include <atomic>
 #include <deque>
-#include <little_raft_testing/linearizability.hpp>
+#include <little_raft_testing/invariants/linearizability.hpp>
 #include <map>
 #include <mutex>
 #include <random>

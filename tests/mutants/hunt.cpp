@@ -8,7 +8,7 @@
 #include <cstdlib>
 
 #include "kit/kit_machines.hpp"
-#include "testing/swarm.hpp"
+#include "testing/little_raft_testing/search/swarm.hpp"
 
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;

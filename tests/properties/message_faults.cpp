@@ -13,7 +13,7 @@
 #include <cstdlib>
 #include <map>
 
-#include "../testing/rapidcheck.hpp"
+#include "../testing/little_raft_testing/rapidcheck.hpp"
 
 using namespace little_raft::testing;
 

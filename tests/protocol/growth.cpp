@@ -18,7 +18,7 @@
 
 #include "../support/sanitized.hpp"
 #include "../support/support.hpp"
-#include "../testing/inspect.hpp"
+#include "../testing/little_raft_testing/model/inspect.hpp"
 #include "little_raft.hpp"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "../testing/random.hpp"
+#include "../testing/little_raft_testing/util/random.hpp"
 #include "membership/setup.hpp"
 
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "../support/support.hpp"
-#include "../testing/inspect.hpp"
+#include "../testing/little_raft_testing/model/inspect.hpp"
 
 using namespace support;
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "../support/support.hpp"
-#include "../testing/inspect.hpp"
+#include "../testing/little_raft_testing/model/inspect.hpp"
 
 namespace {
 

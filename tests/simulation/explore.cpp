@@ -3,7 +3,7 @@
 // other.
 //
 // Labels: slow long_with_sanitizers
-#include "../testing/explore.hpp"
+#include "../testing/little_raft_testing/search/explore.hpp"
 
 #include <doctest/doctest.h>
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "../support/watched_cluster.hpp"
-#include "../testing/random.hpp"
+#include "../testing/little_raft_testing/util/random.hpp"
 
 namespace {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "little_raft.hpp"
-#include "testing/simulator.hpp"
+#include "testing/little_raft_testing/simulator/simulator.hpp"
 
 namespace playground {
 

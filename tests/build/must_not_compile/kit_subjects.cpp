@@ -9,7 +9,7 @@
 // expect: the subject's raft_submit must be declared as static void raft_submit
 // Each subject has one mistake and gives one error. They share a file, because the kit is slow to
 // parse.
-#include "tests/testing/swarm.hpp"
+#include "tests/testing/little_raft_testing/search/swarm.hpp"
 
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "little_raft_testing/random.hpp"
+#include "little_raft_testing/util/random.hpp"
 
 using namespace little_raft::node::detail;
 using little_raft::testing::Random;

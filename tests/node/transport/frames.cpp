@@ -3,7 +3,7 @@
 
 #include "little_raft/node/transport/frame_reader.hpp"
 #include "little_raft/node/transport/frame_writer.hpp"
-#include "little_raft_testing/random.hpp"
+#include "little_raft_testing/util/random.hpp"
 
 namespace {
 

@@ -14,7 +14,7 @@
 
 #include "../../support/sanitized.hpp"
 #include "../../support/support.hpp"
-#include "../../testing/inspect.hpp"
+#include "../../testing/little_raft_testing/model/inspect.hpp"
 
 using namespace support;
 using lr::AppendEntriesResponse;

@@ -2,12 +2,12 @@
 #ifndef LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP
 #define LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP
 
-#if __has_include(<little_raft_testing/alternatives.hpp>)
-#include <little_raft_testing/alternatives.hpp>
-#include <little_raft_testing/random.hpp>
+#if __has_include(<little_raft_testing/values/alternatives.hpp>)
+#include <little_raft_testing/values/alternatives.hpp>
+#include <little_raft_testing/util/random.hpp>
 #else
-#include "../../../../../../tests/testing/alternatives.hpp"
-#include "../../../../../../tests/testing/random.hpp"
+#include "../../../../../../tests/testing/little_raft_testing/values/alternatives.hpp"
+#include "../../../../../../tests/testing/little_raft_testing/util/random.hpp"
 #endif
 
 namespace little_raft::node::detail::simulation {

@@ -6,10 +6,10 @@
 
 #include "little_raft.hpp"
 
-#if __has_include(<little_raft_testing/list_shrinker.hpp>)
-#include <little_raft_testing/list_shrinker.hpp>
+#if __has_include(<little_raft_testing/util/list_shrinker.hpp>)
+#include <little_raft_testing/util/list_shrinker.hpp>
 #else
-#include "../../../../../../tests/testing/list_shrinker.hpp"
+#include "../../../../../../tests/testing/little_raft_testing/util/list_shrinker.hpp"
 #endif
 
 namespace little_raft::node::detail::simulation {
