@@ -7,8 +7,8 @@
 #include "address.hpp"
 #include "entry.hpp"
 #include "little_raft/node/cluster/loop_signals.hpp"
-#include "little_raft/node/cluster/snapshot_job.hpp"
-#include "little_raft/node/cluster/streamed_snapshot.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_job.hpp"
+#include "little_raft/node/cluster/snapshots/streamed_snapshot.hpp"
 #include "little_raft/node/storage/storage.hpp"
 #include "little_raft/node/transport/transport.hpp"
 

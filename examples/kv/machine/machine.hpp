@@ -7,7 +7,7 @@
 #include <functional>
 
 #include "batches.hpp"
-#include "little_raft/node/cluster/snapshot_adapter.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_adapter.hpp"
 #include "loader.hpp"
 #include "saver.hpp"
 #include "write_cost.hpp"

@@ -4,8 +4,8 @@
 
 #include "../base/parts.hpp"
 #include "../machine/machine.hpp"
-#include "little_raft/node/cluster/leader_transfer.hpp"
-#include "little_raft/node/cluster/membership_change.hpp"
+#include "little_raft/node/cluster/leadership/leader_transfer.hpp"
+#include "little_raft/node/cluster/membership/membership_change.hpp"
 
 namespace kv {
 

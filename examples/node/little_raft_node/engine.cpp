@@ -6,7 +6,7 @@
 // The other includes must follow that check.
 #include <asio/version.hpp>
 
-#include "../little_raft/node/engine/engine_impl.hpp"
+#include "../little_raft/node/engine/host/engine_impl.hpp"
 
 namespace little_raft::node::detail {
 

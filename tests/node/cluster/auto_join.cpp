@@ -1,6 +1,6 @@
 // Both sides of --auto-join in virtual time: when a leader replaces a member, and for how long a
 // replica asks.
-#include "little_raft/node/cluster/auto_join.hpp"
+#include "little_raft/node/cluster/membership/auto_join.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 

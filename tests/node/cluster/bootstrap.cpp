@@ -1,9 +1,9 @@
 // Each step of a replica with an empty disk: what it waits for, what it tells the others and the
 // operator, and which identity it proposes. A bootstrap mark counts only for the cluster that began
 // with it. The test is the clock, the disk and the network.
-#include "little_raft/node/cluster/bootstrap.hpp"
+#include "little_raft/node/cluster/membership/bootstrap.hpp"
 
-#include "little_raft/node/cluster/cluster_id.hpp"
+#include "little_raft/node/cluster/membership/cluster_id.hpp"
 #include "tests/node/fixtures/parts.hpp"
 
 namespace {

@@ -13,7 +13,7 @@
 #include <optional>
 #include <random>
 
-#include "little_raft/node/cluster/bootstrap.hpp"
+#include "little_raft/node/cluster/membership/bootstrap.hpp"
 #include "little_raft/node/util/address.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
 // What a leader says of a follower that catches up.
-#include "little_raft/node/cluster/catch_ups.hpp"
+#include "little_raft/node/cluster/health/catch_ups.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,5 +1,5 @@
 // Which clocks count as wrong. simulation/vitals.cpp has whole clusters.
-#include "little_raft/node/cluster/clock_check.hpp"
+#include "little_raft/node/cluster/leadership/clock_check.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,6 +1,6 @@
 // When a replica warns of its disk and its snapshots, and when it counts as sick because of them.
 // Also how a machine without a Driver reaches its storage.
-#include "little_raft/node/cluster/health.hpp"
+#include "little_raft/node/cluster/health/health.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,5 +1,5 @@
 // All that reads a membership must also see its outgoing half.
-#include "little_raft/node/cluster/inspection.hpp"
+#include "little_raft/node/cluster/membership/inspection.hpp"
 #include "little_raft/node/cluster/version_gate.hpp"
 #include "little_raft/node/transport/handshake.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"

@@ -1,6 +1,6 @@
 // The rule of priorities in virtual time: when it looks, whom it counts as healthy, how long it
 // waits, what it remembers of transfers, and what it says on the wire.
-#include "little_raft/node/cluster/leader_placement.hpp"
+#include "little_raft/node/cluster/leadership/leader_placement.hpp"
 
 #include "little_raft/node/transport/handshake.hpp"
 #include "tests/node/fixtures/parts.hpp"

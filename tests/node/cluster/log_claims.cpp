@@ -1,5 +1,5 @@
 // For which members a replica keeps its log, and for how long.
-#include "little_raft/node/cluster/log_claims.hpp"
+#include "little_raft/node/cluster/snapshots/log_claims.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -2,7 +2,7 @@
 //
 // Group: node
 // Labels: slow
-#include "little_raft/node/cluster/monitor.hpp"
+#include "little_raft/node/cluster/health/monitor.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // What a report takes from the replica, the transport and the storage.
-#include "little_raft/node/cluster/report.hpp"
+#include "little_raft/node/cluster/health/report.hpp"
 
 #include "little_raft/node/transport/endpoint.hpp"
 #include "tests/node/fixtures/parts.hpp"

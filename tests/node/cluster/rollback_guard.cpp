@@ -1,6 +1,6 @@
 // When a replica believes that its disk went back in time, what it then stores and announces, and
 // what a leader tells it. The test is the disk and the network.
-#include "little_raft/node/cluster/rollback_guard.hpp"
+#include "little_raft/node/cluster/health/rollback_guard.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

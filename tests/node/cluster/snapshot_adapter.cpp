@@ -1,5 +1,5 @@
 // The adapter that tells a Replica what became of a save or a load.
-#include "little_raft/node/cluster/snapshot_adapter.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_adapter.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 

@@ -1,5 +1,5 @@
 // The thread that saves or loads a state: its steps, its progress, and how it is cancelled.
-#include "little_raft/node/cluster/snapshot_job.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_job.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 

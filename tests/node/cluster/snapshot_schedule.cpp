@@ -1,5 +1,5 @@
 // When a replica takes snapshots: the gaps between them, and the exact points at which one is due.
-#include "little_raft/node/cluster/snapshot_schedule.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_schedule.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,5 +1,5 @@
 // Which saves a replica announces, and for how long it puts off its snapshot while another saves.
-#include "little_raft/node/cluster/snapshot_turns.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_turns.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

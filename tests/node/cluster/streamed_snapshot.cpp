@@ -1,7 +1,7 @@
 // The sender and the receiver of a streamed snapshot: the bytes, the memory that they take,
 // and what follows from a failure of either disk.
-#include "little_raft/node/cluster/snapshot_receiver.hpp"
-#include "little_raft/node/cluster/snapshot_sender.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_receiver.hpp"
+#include "little_raft/node/cluster/snapshots/snapshot_sender.hpp"
 #include "tests/node/fixtures/simulated_process.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
 // How the syncs, commits and applications of entries are timed.
-#include "little_raft/node/cluster/timings.hpp"
+#include "little_raft/node/cluster/health/timings.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,5 +1,5 @@
 // The table of backoffs that the replicas share: how long an entry lasts, and which one wins.
-#include "little_raft/node/cluster/transfer_backoffs.hpp"
+#include "little_raft/node/cluster/leadership/transfer_backoffs.hpp"
 
 #include "tests/node/fixtures/parts.hpp"
 

@@ -1,6 +1,6 @@
 // An operator's calls on their way to the leader: to whom they go and in which order, when they are
 // repeated, which replies count, and what they say when they fail.
-#include "little_raft/node/engine/admin_requests.hpp"
+#include "little_raft/node/engine/admin/admin_requests.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 

@@ -1,6 +1,6 @@
 // What a backup contains, when it begins to write, what it leaves beside its file, and how its call
 // ends at each step.
-#include "little_raft/node/engine/backups.hpp"
+#include "little_raft/node/engine/admin/backups.hpp"
 
 #include "tests/node/fixtures/state_with_files.hpp"
 

@@ -2,12 +2,12 @@
 //
 // Group: node
 // Labels: slow
-#include "little_raft/node/engine/engine.hpp"
+#include "little_raft/node/engine/host/engine.hpp"
 
 #include <asio/executor_work_guard.hpp>
 #include <csignal>
 
-#include "little_raft/node/engine/loop_executor.hpp"
+#include "little_raft/node/engine/host/loop_executor.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {

@@ -1,6 +1,6 @@
 // What --init, --inspect, --replay, --alone, --restore and --move do to a directory, and what they
 // refuse. The disk is simulated.
-#include "little_raft/node/engine/offline.hpp"
+#include "little_raft/node/engine/admin/offline.hpp"
 
 #include "tests/node/fixtures/simulated_process.hpp"
 

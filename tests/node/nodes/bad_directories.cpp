@@ -1,7 +1,7 @@
 // What an operator is told about a directory that is empty, foreign, unreadable or unwritable.
 #include <fstream>
 
-#include "little_raft/node/cluster/inspection.hpp"
+#include "little_raft/node/cluster/membership/inspection.hpp"
 #include "little_raft/node/engine/checks/divergence_file.hpp"
 #include "little_raft/node/engine/state/answer_file.hpp"
 #include "little_raft/node/engine/state/proposal.hpp"

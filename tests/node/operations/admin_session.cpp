@@ -5,7 +5,7 @@
 // Labels: slow
 #include <doctest/doctest.h>
 
-#include "little_raft/node/engine/operator_ports_of_node.hpp"
+#include "little_raft/node/engine/admin/operator_ports_of_node.hpp"
 #include "tests/node/fixtures/waiting.hpp"
 
 namespace {

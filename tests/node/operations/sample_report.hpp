@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "little_raft/node/cluster/report.hpp"
+#include "little_raft/node/cluster/health/report.hpp"
 
 namespace report_tests {
 

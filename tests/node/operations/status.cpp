@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "little_raft/node/cluster/monitor.hpp"
+#include "little_raft/node/cluster/health/monitor.hpp"
 #include "little_raft/node/operations/metrics.hpp"
 #include "tests/node/operations/sample_report.hpp"
 

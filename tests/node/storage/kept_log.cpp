@@ -1,6 +1,6 @@
 // The kept log has exactly the committed entries, whatever else its segments hold, and keeps them
 // within its limits.
-#include "little_raft/node/cluster/kept_sender.hpp"
+#include "little_raft/node/cluster/snapshots/kept_sender.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {

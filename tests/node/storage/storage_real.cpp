@@ -12,7 +12,7 @@
 
 #include <thread>
 
-#include "little_raft/node/cluster/recovery.hpp"
+#include "little_raft/node/cluster/membership/recovery.hpp"
 #include "little_raft/node/storage/storage.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/subject.hpp"

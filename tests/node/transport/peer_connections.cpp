@@ -1,6 +1,6 @@
 // Both ends of the connections between transports, on the simulated network: whom they dial, admit
 // and believe while members and introductions change.
-#include "little_raft/node/cluster/streamed_snapshot.hpp"
+#include "little_raft/node/cluster/snapshots/streamed_snapshot.hpp"
 #include "little_raft/node/engine/state/proposal.hpp"
 #include "little_raft/node/testing/environment/simulated_network.hpp"
 #include "little_raft/node/transport/transport.hpp"

@@ -4,7 +4,7 @@
 //
 // Group: node
 // Labels: slow
-#include "little_raft/node/engine/admin_requests.hpp"
+#include "little_raft/node/engine/admin/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"
 #include "tests/node/fixtures/authority.hpp"

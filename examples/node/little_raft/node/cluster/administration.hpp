@@ -2,8 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_ADMINISTRATION_HPP
 #define LITTLE_RAFT_NODE_ADMINISTRATION_HPP
 
-#include "leader_transfer.hpp"
-#include "membership_change.hpp"
+#include "leadership/leader_transfer.hpp"
+#include "membership/membership_change.hpp"
 
 namespace little_raft::node::detail {
 

@@ -1,5 +1,5 @@
 // What a replica tells the others so that they can choose a leader by priority. It is a part of the
-// Introduction, and so a format on the wire. See cluster/leader_placement.hpp.
+// Introduction, and so a format on the wire. See cluster/leadership/leader_placement.hpp.
 #ifndef LITTLE_RAFT_NODE_PLACEMENT_NOTICE_HPP
 #define LITTLE_RAFT_NODE_PLACEMENT_NOTICE_HPP
 

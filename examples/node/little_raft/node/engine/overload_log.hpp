@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_OVERLOAD_LOG_HPP
 #define LITTLE_RAFT_NODE_OVERLOAD_LOG_HPP
 
-#include "../cluster/report.hpp"
+#include "../cluster/health/report.hpp"
 
 namespace little_raft::node::detail {
 

@@ -4,9 +4,9 @@
 #define LITTLE_RAFT_NODE_STATE_KEEPER_HPP
 
 #include "../cluster/environment.hpp"
-#include "../cluster/health.hpp"
-#include "../cluster/snapshot_turns.hpp"
-#include "../cluster/work_report.hpp"
+#include "../cluster/health/health.hpp"
+#include "../cluster/snapshots/snapshot_turns.hpp"
+#include "../cluster/health/work_report.hpp"
 #include "calls/time_slice.hpp"
 #include "snapshots/state_digests.hpp"
 

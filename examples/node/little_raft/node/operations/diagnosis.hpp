@@ -4,7 +4,7 @@
 #ifndef LITTLE_RAFT_NODE_DIAGNOSIS_HPP
 #define LITTLE_RAFT_NODE_DIAGNOSIS_HPP
 
-#include "../cluster/report.hpp"
+#include "../cluster/health/report.hpp"
 #include "admin_command.hpp"
 
 namespace little_raft::node::detail {

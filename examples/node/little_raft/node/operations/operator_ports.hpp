@@ -9,7 +9,7 @@
 
 #include <thread>
 
-#include "../cluster/monitor.hpp"
+#include "../cluster/health/monitor.hpp"
 #include "../util/threads.hpp"
 #include "admin_session.hpp"
 #include "request_port.hpp"

@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_STATUS_HPP
 #define LITTLE_RAFT_NODE_STATUS_HPP
 
-#include "../cluster/clock_check.hpp"
+#include "../cluster/leadership/clock_check.hpp"
 #include "diagnosis.hpp"
 #include "json.hpp"
 

@@ -9,7 +9,7 @@
 #include <mutex>
 #include <thread>
 
-#include "../cluster/report.hpp"
+#include "../cluster/health/report.hpp"
 #include "../util/threads.hpp"
 #include "metrics_check.hpp"
 

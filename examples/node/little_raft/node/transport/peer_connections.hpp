@@ -112,7 +112,7 @@ class PeerConnections {
     std::function<void()> on_news = [] {};
 
     /// From now on, asks whoever listens at these valid addresses to add this replica, again and
-    /// again; see cluster/auto_join.hpp.
+    /// again; see cluster/membership/auto_join.hpp.
     void ask_to_join(const std::set<std::string>& addresses) {
         std::erase_if(join_links_, [&](const auto& entry) {
             if (!addresses.contains(entry.first)) entry.second->stop();

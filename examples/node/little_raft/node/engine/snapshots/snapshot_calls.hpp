@@ -4,8 +4,8 @@
 #define LITTLE_RAFT_NODE_SNAPSHOT_CALLS_HPP
 
 #include "../../api/request.hpp"
-#include "../../cluster/health.hpp"
-#include "../../cluster/snapshot_schedule.hpp"
+#include "../../cluster/health/health.hpp"
+#include "../../cluster/snapshots/snapshot_schedule.hpp"
 
 namespace little_raft::node::detail {
 

@@ -5,7 +5,7 @@
 #ifndef LITTLE_RAFT_NODE_STATE_JOBS_HPP
 #define LITTLE_RAFT_NODE_STATE_JOBS_HPP
 
-#include "../../cluster/snapshot_job.hpp"
+#include "../../cluster/snapshots/snapshot_job.hpp"
 #include "state_files.hpp"
 
 namespace little_raft::node::detail {

@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_STORED_PROGRAMS_HPP
 #define LITTLE_RAFT_NODE_STORED_PROGRAMS_HPP
 
-#include "../../cluster/inspection.hpp"
+#include "../../cluster/membership/inspection.hpp"
 #include "../state/replicated_state.hpp"
 
 namespace little_raft::node::detail {

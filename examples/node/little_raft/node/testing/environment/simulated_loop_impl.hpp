@@ -3,7 +3,7 @@
 #define LITTLE_RAFT_NODE_SIMULATED_LOOP_IMPL_HPP
 
 #include "../../engine/loop.hpp"
-#include "../../engine/offline.hpp"
+#include "../../engine/admin/offline.hpp"
 #include "simulated_loop.hpp"
 #include "simulated_network.hpp"
 

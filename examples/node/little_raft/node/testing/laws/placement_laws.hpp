@@ -3,7 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_PLACEMENT_LAWS_HPP
 #define LITTLE_RAFT_NODE_PLACEMENT_LAWS_HPP
 
-#include "../../cluster/leader_placement.hpp"
+#include "../../cluster/leadership/leader_placement.hpp"
 #include "../world/simulated_cluster.hpp"
 
 namespace little_raft::node::detail::simulation {

@@ -4,7 +4,7 @@
 
 #include <numeric>
 
-#include "../../cluster/monitor.hpp"
+#include "../../cluster/health/monitor.hpp"
 #include "../../engine/state/replicated_state.hpp"
 #include "../environment/simulated_loop.hpp"
 #include "../environment/simulated_network.hpp"
