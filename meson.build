@@ -21,49 +21,23 @@ endif
 threads_dep = dependency('threads')
 
 little_raft_dep = declare_dependency(
-    include_directories: include_directories('.'),
+    include_directories: include_directories('.', 'examples/addons'),
     dependencies: threads_dep,
     version: meson.project_version(),
 )
 meson.override_dependency('little_raft', little_raft_dep)
 
-# The test kit; see CMakeLists.txt.
-configure_file(
-    command: ['echo', '#include "little_raft_testing/little_raft_testing.hpp" // IWYU pragma: export'],
-    capture: true,
-    output: 'little_raft_testing.hpp',
-    install_dir: get_option('includedir'),
-)
-testing_parts = run_command(
-    'sh', '-eu', '-c', '''
-        cd "$1/tests/testing"
-        mkdir -p "$2/little_raft_testing"
-        for part in *.hpp; do
-            echo "#include \"$PWD/$part\"" >"$2/little_raft_testing/$part"
-            echo "tests/testing/$part"
-        done
-    ''', 'sh', meson.current_source_dir(), meson.current_build_dir(),
-    check: true,
-).stdout().strip().split('\n')
 little_raft_testing_dep = declare_dependency(
-    dependencies: little_raft_dep, # whose directory '.' is that of the build too
+    include_directories: include_directories('tests/testing'),
+    dependencies: little_raft_dep,
     version: meson.project_version(),
 )
 meson.override_dependency('little_raft_testing', little_raft_testing_dep)
 
-# The add-ons get names with a prefix, so an add-on that includes another must use its name too.
-foreach addon : ['answering.hpp', 'encoding.hpp', 'exactly_once.hpp', 'file_storage.hpp', 'sessions.hpp', 'syncs_beside.hpp']
-    configure_file(
-        input: 'examples' / addon,
-        output: 'little_raft_' + addon,
-        command: ['sed', '-E', '/^#include "(answering|encoding|sessions).hpp"/s/"/"little_raft_/', '@INPUT@'],
-        capture: true,
-        install_dir: get_option('includedir'),
-    )
-endforeach
 install_data('LICENSE', 'examples/packages/usage', install_dir: get_option('datadir') / 'doc' / 'little_raft')
-install_headers('little_raft.hpp', 'examples/little_raft.cppm')
-install_headers(testing_parts, subdir: 'little_raft_testing')
+install_headers('little_raft.hpp', 'examples/little_raft.cppm', 'tests/testing/little_raft_testing.hpp')
+install_subdir('examples/addons', install_dir: get_option('includedir'), strip_directory: true)
+install_subdir('tests/testing/little_raft_testing', install_dir: get_option('includedir'))
 pkgconfig = import('pkgconfig')
 pkgconfig.generate(
     name: 'little_raft',

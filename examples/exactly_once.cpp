@@ -1,13 +1,13 @@
 // A client asks for a deposit twice, because the leader died before it could answer: first without
-// sessions, then with them (little_raft_sessions.hpp). Time is simulated, so each run is the same and takes
-// milliseconds.
+// sessions, then with them (little_raft_sessions.hpp). Time is simulated, so each run is the same
+// and takes milliseconds.
 //
 // Exit status: 0 if the deposit was made twice without sessions, but once with sessions, on both
 // remaining replicas, and each of them has the answer; 1 if not.
 #include <cstdlib>
 #include <iostream>
 
-#include "addons/little_raft_sessions.hpp"
+#include "little_raft_sessions.hpp"
 
 using little_raft::ReplicaId, little_raft::Sessioned, little_raft::SessionOutcome;
 

@@ -11,8 +11,8 @@
 #include <future>
 #include <iostream>
 
-#include "addons/little_raft_answering.hpp"
-#include "addons/little_raft_file_storage.hpp"
+#include "little_raft_answering.hpp"
+#include "little_raft_file_storage.hpp"
 #include "read_lines.hpp"
 
 namespace lr = little_raft;

@@ -11,8 +11,8 @@
 //     counter.submit(5, 1s, [](little_raft::RaftCallStatus status, const int* sum) { ... });
 //     counter.start(replica);  // or counter.poll(replica, now) in your event loop
 //
-// A call is neither retried nor forwarded to the leader, and little_raft_exactly_once.hpp makes it safe for a
-// client to retry. See guide/clients.md.
+// A call is neither retried nor forwarded to the leader, and little_raft_exactly_once.hpp makes it
+// safe for a client to retry. See guide/clients.md.
 //
 // Copy this file next to little_raft.hpp; it needs nothing else.
 //

@@ -8,8 +8,8 @@
 //     bank.submit({client, sequence}, payment, 1s,
 //                 [](little_raft::RaftCallStatus status, const Receipt* receipt) { ... });
 //
-// See guide/clients.md. Copy this file, little_raft_answering.hpp, little_raft_encoding.hpp and little_raft_sessions.hpp next to
-// little_raft.hpp.
+// See guide/clients.md. Copy this file, little_raft_answering.hpp, little_raft_encoding.hpp and
+// little_raft_sessions.hpp next to little_raft.hpp.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_EXACTLY_ONCE_HPP
@@ -290,7 +290,8 @@ class WithSessions : public Sessions<InSession<M>> {
 /// Lists the fields of a request's id for little_raft_encoding.hpp.
 void fields(auto& bytes, RaftRequestId& id) { bytes(id.client, id.sequence); }
 
-/// Lists the fields of a call for little_raft_encoding.hpp. The head encodes those that are omitted here.
+/// Lists the fields of a call for little_raft_encoding.hpp. The head encodes those that are omitted
+/// here.
 template <class T>
 void fields(auto& bytes, RaftCall<RaftRequest<T>>& call) {
     exactly_once_detail::CallHead<T> head(call);
@@ -300,8 +301,8 @@ void fields(auto& bytes, RaftCall<RaftRequest<T>>& call) {
 
 /// An AnsweringMachine with client sessions [PhD 6.3], which are a part of the replicated state
 /// and of its snapshots. It has the same `poll`, `start` and `notify`, and the same rules for
-/// callbacks. M needs only `using Transition` and `apply_transition`, whose result little_raft_encoding.hpp
-/// must support. M may have snapshots, which the Storage saves.
+/// callbacks. M needs only `using Transition` and `apply_transition`, whose result
+/// little_raft_encoding.hpp must support. M may have snapshots, which the Storage saves.
 template <class M>
 class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSessions<M>> {
     using Inner = exactly_once_detail::WithSessions<M>;

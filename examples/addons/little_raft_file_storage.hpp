@@ -19,9 +19,9 @@
 // with the replica's id, and `log.types` and `log.snapshot.types` with the layouts of the stored
 // types. Releases before 0.8.0 neither wrote nor read them.
 //
-// Copy this file and little_raft_encoding.hpp next to little_raft.hpp. It needs a POSIX system. Once the
-// replica runs, only sync() waits for the disk (see little_raft_syncs_beside.hpp). After a compact(), it writes
-// the rest of the log anew.
+// Copy this file and little_raft_encoding.hpp next to little_raft.hpp. It needs a POSIX system.
+// Once the replica runs, only sync() waits for the disk (see little_raft_syncs_beside.hpp). After a
+// compact(), it writes the rest of the log anew.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_FILE_STORAGE_HPP
@@ -47,7 +47,8 @@ namespace little_raft {
 /// The files of one directory. It creates the directory if it is missing, and locks it against
 /// other processes. The test kit's MemoryDisk has the same members and can replace it. After the
 /// first error each sync fails, because nobody knows which of the earlier writes are on disk.
-/// Threads may share it: a state machine saves a snapshot while little_raft_syncs_beside.hpp syncs the log.
+/// Threads may share it: a state machine saves a snapshot while little_raft_syncs_beside.hpp syncs
+/// the log.
 class Directory {
  public:
     explicit Directory(std::filesystem::path path) : path_(std::move(path)) {
@@ -338,8 +339,8 @@ class LayoutInspector : public encoding_detail::Inspector {
 
 }  // namespace file_storage_detail
 
-/// T and the state machine's SnapshotData need a fields(); see little_raft_encoding.hpp. The stored log is kept
-/// in memory, too, for compact().
+/// T and the state machine's SnapshotData need a fields(); see little_raft_encoding.hpp. The stored
+/// log is kept in memory, too, for compact().
 template <class T, class Config = Noop, class Disk = Directory>
 class FileStorage {
  public:

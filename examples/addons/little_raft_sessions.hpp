@@ -11,8 +11,9 @@
 //     little_raft::Sessions<Bank> bank;           // a StateMachine too
 //     little_raft::Replica replica{id, peers, network, bank};
 //
-// Copy this file next to little_raft.hpp; it needs nothing else. little_raft_exactly_once.hpp builds on it, and
-// also queues the clients' calls, times them out and hands each client its answer.
+// Copy this file next to little_raft.hpp; it needs nothing else. little_raft_exactly_once.hpp
+// builds on it, and also queues the clients' calls, times them out and hands each client its
+// answer.
 //
 // Raft alone applies a transition once for each time that it is in the log, and whoever gets no
 // answer (the leader died, the message was lost) can but ask again: so it may be there twice. Here
@@ -225,7 +226,7 @@ struct SessionedSnapshot {
     }
 };
 
-// ===== The fields, for little_raft_encoding.hpp ==============================================================
+// ===== The fields, for little_raft_encoding.hpp ==================================================
 //
 // A reference to const volatile is a worse match than any other reference. A program that has its
 // own fields() for these types therefore keeps it, and with it the format of its files.

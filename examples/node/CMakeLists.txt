@@ -112,9 +112,7 @@ install(FILES little_raft_node.hpp little_raft_node_asio.hpp little_raft_node_ht
               little_raft_node_test_cluster.hpp little_raft_node_machine.hpp little_raft_node_service.hpp
               little_raft_node_rocksdb.hpp little_raft_node_sqlite.hpp
         DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")
-install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}"
-        PATTERN sessions.hpp EXCLUDE PATTERN "*.md" EXCLUDE)
-install(FILES ../sessions.hpp DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/little_raft_node")
+install(DIRECTORY little_raft little_raft_node DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}" PATTERN "*.md" EXCLUDE)
 install(FILES "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node.pc" "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node_http.pc"
               "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node_rocksdb.pc" "${CMAKE_CURRENT_BINARY_DIR}/little_raft_node_sqlite.pc"
         DESTINATION "${CMAKE_INSTALL_DATADIR}/pkgconfig")

@@ -124,7 +124,6 @@ install_headers(
     'little_raft_node_test_cluster.hpp',
     'little_raft_node_testing.hpp',
 )
-install_headers('../sessions.hpp', subdir: 'little_raft_node')
 install_subdir(
     'little_raft',
     install_dir: get_option('includedir'),
@@ -136,7 +135,7 @@ install_subdir(
         'node/transport/handshake.md',
     ],
 )
-install_subdir('little_raft_node', install_dir: get_option('includedir'), exclude_files: 'sessions.hpp')
+install_subdir('little_raft_node', install_dir: get_option('includedir'))
 import('pkgconfig').generate(
     name: 'little_raft_node',
     description: 'A state machine as a replicated service',

@@ -35,7 +35,7 @@ def compile_model(folder: Path) -> str:
     """A script with the WebAssembly inside. It is compiled only if a source is newer."""
     script, source = folder / "model.js", HERE / "model/exports.cpp"
     inputs = [Path(__file__), Path(weave.__file__), ROOT / "little_raft.hpp", *patches(), *HERE.glob("model/*"),
-              *ROOT.glob("tests/testing/*.hpp")]
+              *ROOT.glob("tests/testing/**/*.hpp")]
     if not script.exists() or script.stat().st_mtime < max(path.stat().st_mtime for path in inputs):
         print("Compiling the header and the simulator to WebAssembly.", flush=True)
         (folder / "little_raft.hpp").write_text(woven_header())

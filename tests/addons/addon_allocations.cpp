@@ -1,4 +1,5 @@
-// The allocations that a write costs with AnsweringMachine, little_raft_encoding.hpp and FileStorage together.
+// The allocations that a write costs with AnsweringMachine, little_raft_encoding.hpp and
+// FileStorage together.
 #include <doctest/doctest.h>
 
 #include <cstdlib>

@@ -1,7 +1,5 @@
 // The outcomes of an AnsweringMachine's calls: in single situations, in clusters with faults that
 // rapidcheck generates, and under start().
-#include "../../examples/addons/little_raft_answering.hpp"
-
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 
@@ -12,6 +10,7 @@
 #include <future>
 #include <thread>
 
+#include "../../examples/addons/little_raft_answering.hpp"
 #include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../testing/little_raft_testing/components/memory_disk.hpp"
 #include "../testing/little_raft_testing/util/random.hpp"

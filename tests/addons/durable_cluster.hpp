@@ -1,5 +1,5 @@
-// A simulated cluster that uses the add-ons together: messages travel as bytes of little_raft_encoding.hpp,
-// a FileStorage keeps each log and snapshot, and the members can change.
+// A simulated cluster that uses the add-ons together: messages travel as bytes of
+// little_raft_encoding.hpp, a FileStorage keeps each log and snapshot, and the members can change.
 #pragma once
 
 #include <algorithm>

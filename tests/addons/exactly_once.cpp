@@ -1,11 +1,10 @@
 // ExactlyOnceMachine: what a retry gets, what is stored, and how a program that used an
 // AnsweringMachine switches to it. together.cpp runs it under random faults.
-#include "../../examples/addons/little_raft_exactly_once.hpp"
-
 #include <doctest/doctest.h>
 
 #include <set>
 
+#include "../../examples/addons/little_raft_exactly_once.hpp"
 #include "durable_cluster.hpp"
 
 namespace {

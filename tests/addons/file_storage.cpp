@@ -2,8 +2,6 @@
 // crash, a power loss or a failing disk leaves.
 //
 // Labels: slow
-#include "../../examples/addons/little_raft_file_storage.hpp"
-
 #include <doctest/doctest.h>
 #include <sys/resource.h>
 
@@ -18,6 +16,7 @@
 #include <thread>
 
 #include "../../examples/addons/little_raft_answering.hpp"
+#include "../../examples/addons/little_raft_file_storage.hpp"
 #include "../../examples/addons/little_raft_sessions.hpp"
 #include "../../examples/addons/little_raft_syncs_beside.hpp"
 #include "../testing/little_raft_testing/components/contracts.hpp"

@@ -1,5 +1,6 @@
-// Before little_raft_sessions.hpp listed its fields for little_raft_encoding.hpp, programs had to do that themselves. Their
-// lists must still compile, and must still decide the format of their files.
+// Before little_raft_sessions.hpp listed its fields for little_raft_encoding.hpp, programs had to
+// do that themselves. Their lists must still compile, and must still decide the format of their
+// files.
 #include <doctest/doctest.h>
 
 #include "../../examples/addons/little_raft_encoding.hpp"

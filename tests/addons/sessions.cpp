@@ -1,9 +1,8 @@
-// Exactly once, by examples/addons/little_raft_sessions.hpp [PhD 6.3]: sentence by sentence, against a model on all
-// short logs, in snapshots whole and damaged, and in clusters whose clients ask again.
+// Exactly once, by examples/addons/little_raft_sessions.hpp [PhD 6.3]: sentence by sentence,
+// against a model on all short logs, in snapshots whole and damaged, and in clusters whose clients
+// ask again.
 //
 // Labels: slow long_with_sanitizers
-#include "../../examples/addons/little_raft_sessions.hpp"
-
 #include <doctest/doctest.h>
 
 #include <array>
@@ -21,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "../../examples/addons/little_raft_sessions.hpp"
 #include "../support/sanitized.hpp"
 #include "../testing/little_raft_testing.hpp"
 #include "sessions_support.hpp"

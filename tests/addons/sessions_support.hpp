@@ -1,5 +1,5 @@
-// What the tests of examples/addons/little_raft_sessions.hpp share: a machine that knows whether it was called twice
-// for the same request, and a model of sessions that remembers everything.
+// What the tests of examples/addons/little_raft_sessions.hpp share: a machine that knows whether it
+// was called twice for the same request, and a model of sessions that remembers everything.
 #pragma once
 
 #include <algorithm>

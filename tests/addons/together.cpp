@@ -1,5 +1,6 @@
 // Sessions, AnsweringMachine and ExactlyOnceMachine, each combined with snapshots, membership
-// changes, little_raft_encoding.hpp and FileStorage, in clusters that lose power and replace a member.
+// changes, little_raft_encoding.hpp and FileStorage, in clusters that lose power and replace a
+// member.
 #include <doctest/doctest.h>
 #include <rapidcheck.h>
 

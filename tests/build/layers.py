@@ -1,37 +1,45 @@
 #!/usr/bin/env python3
-"""Checks that each layer of the node, of its engine and of kv_server includes only itself and the layers before it."""
+"""Checks that each layer of the test kit, of the node and of kv_server includes only itself and the layers before it."""
 import re
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
-NODE, KV = EXAMPLES / "node/little_raft/node", EXAMPLES / "kv"
-PARTS = [NODE / name for name in "util domain codec storage transport cluster operations".split()]
-# The layer "." has the remaining files of the folder.
-ENGINE = [NODE / "engine" / name for name in """calls/time_slice.hpp state snapshots state_keeper.hpp peer_messages.hpp
-          engine_context.hpp calls checks versions machine.hpp setup.hpp . offline.hpp loop.hpp engine_impl.hpp""".split()]
-TESTING = [NODE / "testing" / name
-           for name in "common subject environment schedules world steps machine_checks records test_cluster .".split()]
+ROOT = Path(__file__).resolve().parents[2]
+KIT, NODE, KV = ROOT / "tests/testing/little_raft_testing", ROOT / "examples/node/little_raft/node", ROOT / "examples/kv"
+INCLUDE_PATH = [ROOT / "examples/node", ROOT / "examples/addons", KIT.parent, ROOT]
+
+
+def stack(directory: Path, names: str) -> list[Path]:
+    """Lowest first. A layer is a directory or a single file, and the layer "." has the remaining files of `directory`."""
+    return [directory / name for name in names.split()]
+
+
+CLUSTER = stack(NODE / "cluster", "environment.hpp loop_signals.hpp outcome.hpp health membership snapshots leadership .")
+PARTS = stack(NODE, "util domain codec storage transport") + CLUSTER + stack(NODE, "operations")
+ENGINE = stack(NODE / "engine", """calls/time_slice.hpp state snapshots state_keeper.hpp peer_messages.hpp engine_context.hpp
+                                   calls checks versions machine.hpp setup.hpp admin . loop.hpp host""")
+TESTING = stack(NODE / "testing", "common subject environment schedules world steps machine_checks records test_cluster .")
+KIT_FOR_NODE = stack(KIT, "util values")
 STACKS = {
-    NODE: PARTS + [NODE / "api", NODE / "adapters", *ENGINE, NODE / "service", *TESTING],
-    KV: PARTS + [KV / name for name in "base store lua machine legacy net config server".split()],
+    KIT: KIT_FOR_NODE + stack(KIT, "model components invariants simulator report search ."),
+    NODE: PARTS + stack(NODE, "api adapters") + ENGINE + stack(NODE, "service") + KIT_FOR_NODE + TESTING,
+    KV: PARTS + stack(KV, "base store lua machine legacy net config server"),
 }
-BELOW_ALL = {EXAMPLES.parent / "little_raft.hpp", EXAMPLES / "node/little_raft_node/sessions.hpp",
-             *(EXAMPLES.parent / f"tests/testing/{name}.hpp" for name in ("alternatives", "list_shrinker", "random"))}
+BELOW_ALL = {ROOT / "little_raft.hpp", ROOT / "examples/addons/little_raft_sessions.hpp"}
 
 
 def includes_of(header: Path) -> Iterator[Path]:
     """Those of this project."""
     for name in re.findall(r'^\s*#\s*include\s*["<](.+?)[">]', header.read_text(), re.M):
-        places = [folder / name for folder in (header.parent, EXAMPLES / "node", EXAMPLES.parent)]
+        places = [folder / name for folder in (header.parent, *INCLUDE_PATH)]
         yield from [place.resolve() for place in places if place.is_file()][:1]
 
 
 def layer_of(header: Path) -> Path:
     if header.parent == NODE / "testing/laws":  # The world owns the laws that inspect it.
         return NODE / "testing/world"
-    return header if header in ENGINE else header.parent
+    return header if header in CLUSTER + ENGINE else header.parent
 
 
 def mistakes_in(root: Path, layers: list[Path]) -> Iterator[str]:

@@ -26,9 +26,7 @@ class LittleRaft(ConanFile):
         self.version = re.search(r'#define LITTLE_RAFT_VERSION "(.*)"', header).group(1)
 
     def export_sources(self):
-        names = ["answering", "encoding", "exactly_once", "file_storage", "sessions", "syncs_beside"]
-        addons = [f"examples/{name}.hpp" for name in names]
-        for pattern in ["CMakeLists.txt", "LICENSE", "little_raft.hpp", "tests/testing/*.hpp", *addons,
+        for pattern in ["CMakeLists.txt", "LICENSE", "little_raft.hpp", "tests/testing/*.hpp", "examples/addons/*.hpp",
                         "examples/little_raft.cppm", "examples/packages/usage"]:
             copy(self, pattern, self._repository, self.export_sources_folder, excludes=[".build", ".git"])
 

@@ -2,7 +2,6 @@
 #include <cstdint>
 #include <cstdio>
 #include <little_raft_testing.hpp>
-#include <little_raft_testing/util/random.hpp>
 #include <vector>
 
 namespace {

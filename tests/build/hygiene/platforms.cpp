@@ -11,8 +11,8 @@
 #include "examples/addons/little_raft_exactly_once.hpp"
 #include "examples/addons/little_raft_file_storage.hpp"
 #include "examples/addons/little_raft_sessions.hpp"
-#include "tests/testing/little_raft_testing/components/contracts.hpp"
 #include "tests/testing/little_raft_testing.hpp"
+#include "tests/testing/little_raft_testing/components/contracts.hpp"
 
 using little_raft::testing::value_detail::name_in_msvc_signature;
 

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "contract_basics.hpp"
-#include "little_raft.hpp"
 #include "../model/streams.hpp"
 #include "../model/subject.hpp"
+#include "contract_basics.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
+#include "../util/random.hpp"
+#include "../util/warning.hpp"
 #include "contract_basics.hpp"
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
-#include "../util/random.hpp"
-#include "../util/warning.hpp"
 
 namespace little_raft::testing {
 

@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "../model/machine_comparison.hpp"
+#include "../model/replay_probe.hpp"
+#include "../util/random.hpp"
 #include "contract_basics.hpp"
 #include "growth.hpp"
 #include "little_raft.hpp"
-#include "../model/machine_comparison.hpp"
-#include "../util/random.hpp"
-#include "../model/replay_probe.hpp"
 #include "waiting_clients.hpp"
 
 namespace little_raft::testing {

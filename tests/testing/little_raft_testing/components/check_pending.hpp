@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
+#include "../util/random.hpp"
 #include "contract_basics.hpp"
 #include "hand_over.hpp"
 #include "little_raft.hpp"
-#include "../util/random.hpp"
 
 namespace little_raft::testing {
 

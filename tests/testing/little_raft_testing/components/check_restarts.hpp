@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "../util/random.hpp"
+#include "../util/watch.hpp"
 #include "buffered_machine.hpp"
 #include "check_storage.hpp"
 #include "contract_basics.hpp"
 #include "crash_media.hpp"
 #include "little_raft.hpp"
-#include "../util/random.hpp"
-#include "../util/watch.hpp"
 
 namespace little_raft::testing {
 

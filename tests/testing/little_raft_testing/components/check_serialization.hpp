@@ -9,11 +9,11 @@
 #include <string>
 #include <string_view>
 
+#include "../util/random.hpp"
+#include "../util/watch.hpp"
 #include "contract_basics.hpp"
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
-#include "../util/random.hpp"
-#include "../util/watch.hpp"
 
 namespace little_raft::testing {
 

@@ -6,14 +6,14 @@
 #include <string>
 #include <vector>
 
+#include "../model/machine_comparison.hpp"
+#include "../model/replay_probe.hpp"
+#include "../model/streams.hpp"
+#include "../util/random.hpp"
 #include "buffered_machine.hpp"
 #include "contract_basics.hpp"
 #include "growth.hpp"
 #include "little_raft.hpp"
-#include "../model/machine_comparison.hpp"
-#include "../util/random.hpp"
-#include "../model/replay_probe.hpp"
-#include "../model/streams.hpp"
 
 namespace little_raft::testing {
 

@@ -12,13 +12,13 @@
 #include <utility>
 #include <vector>
 
+#include "../util/random.hpp"
+#include "../util/warning.hpp"
+#include "../util/watch.hpp"
 #include "contract_basics.hpp"
 #include "crash_media.hpp"
 #include "drawn_messages.hpp"
 #include "little_raft.hpp"
-#include "../util/random.hpp"
-#include "../util/warning.hpp"
-#include "../util/watch.hpp"
 
 namespace little_raft::testing {
 

@@ -14,13 +14,13 @@
 #include <variant>
 #include <vector>
 
-#include "../values/comparable.hpp"
-#include "../values/likeness.hpp"
-#include "../util/list_shrinker.hpp"
-#include "little_raft.hpp"
 #include "../model/machine_comparison.hpp"
 #include "../model/members.hpp"
 #include "../model/subject.hpp"
+#include "../util/list_shrinker.hpp"
+#include "../values/comparable.hpp"
+#include "../values/likeness.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing {
 

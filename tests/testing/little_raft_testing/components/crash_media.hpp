@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
+#include "../util/random.hpp"
 #include "little_raft.hpp"
 #include "memory_disk.hpp"
-#include "../util/random.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -11,11 +11,11 @@
 #include <variant>
 #include <vector>
 
-#include "contract_basics.hpp"
-#include "../values/first_difference.hpp"
-#include "little_raft.hpp"
-#include "../util/random.hpp"
 #include "../model/streams.hpp"
+#include "../util/random.hpp"
+#include "../values/first_difference.hpp"
+#include "contract_basics.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -13,10 +13,10 @@
 #include <utility>
 #include <vector>
 
-#include "contract_basics.hpp"
 #include "../model/machine_comparison.hpp"
-#include "../util/random.hpp"
 #include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "contract_basics.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "../util/random.hpp"
 #include "../model/subject.hpp"
+#include "../util/random.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "little_raft.hpp"
 #include "../util/random.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing {
 

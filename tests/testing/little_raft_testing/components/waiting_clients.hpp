@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "contract_basics.hpp"
-#include "../util/random.hpp"
 #include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "contract_basics.hpp"
 
 namespace little_raft::testing::detail {
 

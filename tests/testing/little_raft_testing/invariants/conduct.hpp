@@ -7,9 +7,9 @@
 #include <variant>
 
 #include "../model/inspect.hpp"
+#include "../model/subject.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing::detail {
 

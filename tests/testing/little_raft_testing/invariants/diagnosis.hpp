@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
-#include "invariants.hpp"
-#include "little_raft.hpp"
 #include "../model/replay_probe.hpp"
 #include "../model/subject.hpp"
+#include "invariants.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

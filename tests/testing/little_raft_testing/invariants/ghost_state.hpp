@@ -7,9 +7,9 @@
 #include <optional>
 #include <vector>
 
-#include "little_raft.hpp"
 #include "../model/members.hpp"
 #include "../util/random.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

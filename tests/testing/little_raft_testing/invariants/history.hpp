@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
+#include "../model/subject.hpp"
 #include "linearizability.hpp"
 #include "little_raft.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing {
 

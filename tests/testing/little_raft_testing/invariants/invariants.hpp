@@ -16,12 +16,12 @@
 #include <variant>
 #include <vector>
 
+#include "../model/members.hpp"
+#include "../util/random.hpp"
 #include "coverage.hpp"
 #include "ghost_state.hpp"
 #include "laws.hpp"
 #include "little_raft.hpp"
-#include "../model/members.hpp"
-#include "../util/random.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -13,14 +13,14 @@
 #include <utility>
 #include <vector>
 
+#include "../model/machine_comparison.hpp"
+#include "../model/step_recorder.hpp"
+#include "../model/subject.hpp"
 #include "../values/apply_result.hpp"
 #include "diagnosis.hpp"
 #include "history.hpp"
 #include "invariants.hpp"
 #include "little_raft.hpp"
-#include "../model/machine_comparison.hpp"
-#include "../model/step_recorder.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
+#include "../util/threads.hpp"
 #include "../values/apply_result.hpp"
 #include "little_raft.hpp"
 #include "subject.hpp"
-#include "../util/threads.hpp"
 
 namespace little_raft::testing::detail {
 

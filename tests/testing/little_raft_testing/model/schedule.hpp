@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "injected_faults.hpp"
 #include "../util/random.hpp"
+#include "injected_faults.hpp"
 
 namespace little_raft::testing {
 

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "little_raft.hpp"
-#include "subject.hpp"
 #include "../util/threads.hpp"
 #include "../util/watch.hpp"
+#include "little_raft.hpp"
+#include "subject.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -55,13 +55,13 @@
 #include <variant>
 #include <vector>
 
-#include "../values/apply_result.hpp"
-#include "little_raft.hpp"
-#include "../values/printed.hpp"
 #include "../util/random.hpp"
-#include "subject_mistakes.hpp"
 #include "../util/threads.hpp"
 #include "../util/watch.hpp"
+#include "../values/apply_result.hpp"
+#include "../values/printed.hpp"
+#include "little_raft.hpp"
+#include "subject_mistakes.hpp"
 
 namespace little_raft::testing {
 

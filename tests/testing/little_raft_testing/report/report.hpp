@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "../invariants/invariants.hpp"
-#include "../values/printed.hpp"
 #include "../model/record.hpp"
 #include "../model/schedule.hpp"
+#include "../values/printed.hpp"
 #include "timeline.hpp"
 
 namespace little_raft::testing::detail {

@@ -16,8 +16,8 @@
 #include <vector>
 
 // Before record.hpp: the namespace little_raft::testing is declared in the library's inline one.
-#include "little_raft.hpp"
 #include "../model/record.hpp"
+#include "little_raft.hpp"
 #include "timeline_script.hpp"
 #include "timeline_style.hpp"
 #include "timeline_text.hpp"

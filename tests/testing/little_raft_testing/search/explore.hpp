@@ -26,15 +26,15 @@
 #include <variant>
 #include <vector>
 
-#include "../simulator/fingerprint.hpp"
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "../util/random.hpp"
+#include "../model/inspect.hpp"
 #include "../model/schedule.hpp"
-#include "../simulator/simulator.hpp"
 #include "../model/subject.hpp"
-#include "swarm.hpp"
+#include "../simulator/fingerprint.hpp"
+#include "../simulator/simulator.hpp"
+#include "../util/random.hpp"
 #include "../util/threads.hpp"
+#include "swarm.hpp"
 
 namespace little_raft::testing {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "../invariants/invariants.hpp"
-#include "../values/printed.hpp"
 #include "../model/subject.hpp"
+#include "../values/printed.hpp"
 
 namespace little_raft::testing::detail {
 

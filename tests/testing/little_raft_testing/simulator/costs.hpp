@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "../util/random.hpp"
 #include "../model/schedule.hpp"
 #include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -9,12 +9,12 @@
 #include <utility>
 #include <variant>
 
-#include "healing.hpp"
 #include "../invariants/invariants.hpp"
+#include "../model/schedule.hpp"
+#include "../util/random.hpp"
+#include "healing.hpp"
 #include "little_raft.hpp"
 #include "narration.hpp"
-#include "../util/random.hpp"
-#include "../model/schedule.hpp"
 #include "simulated_delivery.hpp"
 #include "simulated_polls.hpp"
 #include "simulated_steps.hpp"

@@ -125,9 +125,9 @@
 #include <variant>
 
 #include "../model/inspect.hpp"
-#include "little_raft.hpp"
 #include "../model/members.hpp"
 #include "../util/random.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

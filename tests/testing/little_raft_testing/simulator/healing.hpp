@@ -10,11 +10,11 @@
 #include <variant>
 #include <vector>
 
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "../util/random.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
+#include "../util/random.hpp"
+#include "little_raft.hpp"
 #include "simulated_delivery.hpp"
 #include "simulated_polls.hpp"
 #include "simulated_steps.hpp"

@@ -9,10 +9,10 @@
 #include <variant>
 
 #include "../invariants/ghost_state.hpp"
-#include "little_raft.hpp"
 #include "../model/members.hpp"
 #include "../model/record.hpp"
 #include "../model/subject.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -11,14 +11,14 @@
 #include <variant>
 #include <vector>
 
-#include "committed_machine.hpp"
-#include "fingerprint.hpp"
 #include "../invariants/history.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "../util/random.hpp"
 #include "../model/schedule.hpp"
 #include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "committed_machine.hpp"
+#include "fingerprint.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -12,12 +12,12 @@
 #include <vector>
 
 #include "../invariants/conduct.hpp"
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "narration.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
 #include "../model/subject.hpp"
+#include "little_raft.hpp"
+#include "narration.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -15,13 +15,13 @@
 #include <vector>
 
 #include "../components/contract_basics.hpp"
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "narration.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
 #include "../model/subject.hpp"
 #include "../util/watch.hpp"
+#include "little_raft.hpp"
+#include "narration.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -12,16 +12,16 @@
 #include <utility>
 #include <vector>
 
-#include "../values/comparable.hpp"
 #include "../invariants/conduct.hpp"
 #include "../invariants/history.hpp"
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "narration.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
 #include "../model/streams.hpp"
 #include "../model/subject.hpp"
+#include "../values/comparable.hpp"
+#include "little_raft.hpp"
+#include "narration.hpp"
 
 namespace little_raft::testing::detail {
 

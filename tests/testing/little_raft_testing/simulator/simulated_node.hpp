@@ -6,11 +6,11 @@
 #include <optional>
 
 #include "../invariants/conduct.hpp"
+#include "../model/subject.hpp"
 #include "little_raft.hpp"
 #include "simulated_cluster.hpp"
 #include "simulated_disk.hpp"
 #include "simulated_machine.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing::detail {
 

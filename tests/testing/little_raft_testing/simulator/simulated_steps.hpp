@@ -10,11 +10,11 @@
 #include <string>
 #include <utility>
 
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
 #include "../model/schedule.hpp"
+#include "little_raft.hpp"
 #include "simulated_delivery.hpp"
 #include "simulated_polls.hpp"
 #include "simulated_time.hpp"

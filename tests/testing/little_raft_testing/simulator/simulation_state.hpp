@@ -13,18 +13,18 @@
 #include <utility>
 #include <vector>
 
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
 #include "../invariants/machine_oracle.hpp"
-#include "../util/random.hpp"
+#include "../model/inspect.hpp"
 #include "../model/record.hpp"
 #include "../model/schedule.hpp"
+#include "../model/step_recorder.hpp"
+#include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "little_raft.hpp"
 #include "simulated_clients.hpp"
 #include "simulated_network.hpp"
 #include "simulated_node.hpp"
-#include "../model/step_recorder.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -14,19 +14,19 @@
 #include <utility>
 #include <vector>
 
-#include "finales.hpp"
-#include "fingerprint.hpp"
 #include "../invariants/history.hpp"
 #include "../invariants/invariants.hpp"
-#include "little_raft.hpp"
-#include "../util/random.hpp"
 #include "../model/record.hpp"
 #include "../model/schedule.hpp"
+#include "../model/subject.hpp"
+#include "../util/random.hpp"
+#include "finales.hpp"
+#include "fingerprint.hpp"
+#include "little_raft.hpp"
 #include "simulated_delivery.hpp"
 #include "simulated_polls.hpp"
 #include "simulated_steps.hpp"
 #include "simulation_state.hpp"
-#include "../model/subject.hpp"
 
 namespace little_raft::testing {
 

@@ -14,9 +14,9 @@
 #include <variant>
 #include <vector>
 
-#include "costs.hpp"
-#include "../model/inspect.hpp"
 #include "../invariants/invariants.hpp"
+#include "../model/inspect.hpp"
+#include "costs.hpp"
 #include "little_raft.hpp"
 #include "simulated_delivery.hpp"
 #include "simulated_polls.hpp"

@@ -17,10 +17,10 @@
 #include <utility>
 #include <variant>
 
+#include "../util/supported_header.hpp"
 #include "comparable.hpp"
 #include "likeness.hpp"
 #include "printed.hpp"
-#include "../util/supported_header.hpp"
 
 namespace little_raft::testing::detail {
 

@@ -1,6 +1,7 @@
-// Lets Transport and DiskStorage carry types that were written for little_raft_encoding.hpp, with a function
-// fields(). They use that function only for a type that the node's own codec cannot encode, because
-// every other type already has a format on the wire and on disk, which must not change.
+// Lets Transport and DiskStorage carry types that were written for little_raft_encoding.hpp, with a
+// function fields(). They use that function only for a type that the node's own codec cannot
+// encode, because every other type already has a format on the wire and on disk, which must not
+// change.
 #ifndef LITTLE_RAFT_NODE_LISTED_FIELDS_HPP
 #define LITTLE_RAFT_NODE_LISTED_FIELDS_HPP
 
@@ -8,8 +9,8 @@
 
 namespace little_raft {
 
-/// Defined in little_raft_encoding.hpp. The node does not include that file, because both have a Writer and a
-/// Reader, which would clash in a program that uses both namespaces.
+/// Defined in little_raft_encoding.hpp. The node does not include that file, because both have a
+/// Writer and a Reader, which would clash in a program that uses both namespaces.
 template <class T>
 struct RaftFieldsCodec;
 
@@ -84,7 +85,8 @@ struct Encodable {
     }
 };
 
-/// Without little_raft_encoding.hpp this is false, and the node's codec reports what the type lacks.
+/// Without little_raft_encoding.hpp this is false, and the node's codec reports what the type
+/// lacks.
 template <class T>
 concept UsesListedFields = !Encodable<>::check<T>() && requires {
     sizeof(RaftFieldsCodec<T>);

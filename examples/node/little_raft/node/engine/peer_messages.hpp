@@ -4,9 +4,9 @@
 
 #include "../api/request.hpp"
 #include "../api/service.hpp"
+#include "../cluster/health/work_report.hpp"
 #include "../cluster/outcome.hpp"
 #include "../cluster/snapshots/snapshot_turns.hpp"
-#include "../cluster/health/work_report.hpp"
 #include "state/apply_times.hpp"
 #include "state/key_table.hpp"
 #include "state/proposal.hpp"

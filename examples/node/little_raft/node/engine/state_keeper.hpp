@@ -5,8 +5,8 @@
 
 #include "../cluster/environment.hpp"
 #include "../cluster/health/health.hpp"
-#include "../cluster/snapshots/snapshot_turns.hpp"
 #include "../cluster/health/work_report.hpp"
+#include "../cluster/snapshots/snapshot_turns.hpp"
 #include "calls/time_slice.hpp"
 #include "snapshots/state_digests.hpp"
 

@@ -8,8 +8,8 @@
 #include "../../domain/room.hpp"
 #include "../../storage/disk_error.hpp"
 #include "../../util/logger.hpp"
-#include "little_raft.hpp"
 #include "../loop_signals.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::node::detail {
 

@@ -5,8 +5,8 @@
 #include <functional>
 #include <tuple>
 
-#include "little_raft.hpp"
 #include "../outcome.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::node::detail {
 

@@ -9,8 +9,8 @@
 
 #include "../../codec/codec.hpp"
 #include "../../domain/room.hpp"
-#include "clock_check.hpp"
 #include "../snapshots/lagging_members.hpp"
+#include "clock_check.hpp"
 
 namespace little_raft::node::detail {
 

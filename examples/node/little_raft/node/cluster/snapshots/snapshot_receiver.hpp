@@ -6,9 +6,9 @@
 
 #include "../../storage/incoming_snapshot.hpp"
 #include "../../storage/storage.hpp"
+#include "../health/work_report.hpp"
 #include "../loop_signals.hpp"
 #include "streamed_snapshot.hpp"
-#include "../health/work_report.hpp"
 
 namespace little_raft::node::detail {
 

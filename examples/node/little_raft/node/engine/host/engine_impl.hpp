@@ -6,13 +6,13 @@
 #include "../../util/log_thread.hpp"
 #include "../../util/owning_process.hpp"
 #include "../../util/process.hpp"
+#include "../admin/offline.hpp"
+#include "../admin/operator_ports_of_node.hpp"
+#include "../loop.hpp"
 #include "context_holds.hpp"
 #include "end_of_replica.hpp"
 #include "engine.hpp"
-#include "../loop.hpp"
 #include "loop_executor.hpp"
-#include "../admin/offline.hpp"
-#include "../admin/operator_ports_of_node.hpp"
 
 namespace little_raft::node::detail {
 

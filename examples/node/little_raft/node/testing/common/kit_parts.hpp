@@ -3,11 +3,11 @@
 #define LITTLE_RAFT_NODE_TESTING_KIT_PARTS_HPP
 
 #if __has_include(<little_raft_testing/values/alternatives.hpp>)
-#include <little_raft_testing/values/alternatives.hpp>
 #include <little_raft_testing/util/random.hpp>
+#include <little_raft_testing/values/alternatives.hpp>
 #else
-#include "../../../../../../tests/testing/little_raft_testing/values/alternatives.hpp"
 #include "../../../../../../tests/testing/little_raft_testing/util/random.hpp"
+#include "../../../../../../tests/testing/little_raft_testing/values/alternatives.hpp"
 #endif
 
 namespace little_raft::node::detail::simulation {

@@ -2,8 +2,8 @@
 #ifndef LITTLE_RAFT_NODE_SIMULATED_LOOP_IMPL_HPP
 #define LITTLE_RAFT_NODE_SIMULATED_LOOP_IMPL_HPP
 
-#include "../../engine/loop.hpp"
 #include "../../engine/admin/offline.hpp"
+#include "../../engine/loop.hpp"
 #include "simulated_loop.hpp"
 #include "simulated_network.hpp"
 
