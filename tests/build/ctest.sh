@@ -87,7 +87,8 @@ run_tests() { # NAME...
     with_sanitizer_reports ctest --test-dir "$build_dir" -L '^chosen$' -j $((3 * cores)) --no-tests=error --output-on-failure \
         --resource-spec-file "$PWD/$build_dir/resources.json" --output-junit "$report" </dev/null 8<&- |
         grep --line-buffered -vE '^ +Start +[0-9]+:' || status=1
-    grep -aho 'skipped: .*' "$build_dir/Testing/Temporary/LastTest.log" | sort -u || true
+    # The log also quotes the expression that matched, in which the word follows a bracket.
+    grep -ahoE '(^| )skipped: .*' "$build_dir/Testing/Temporary/LastTest.log" | sed 's/^ //' | sort -u || true
     return "$status"
 }
 

@@ -19,6 +19,7 @@ tools_to_build() { # NAME
             echo "${node_tools[@]}" "${kv_tools[@]}" httplib rocksdb
             ;;
         *replicated_sqlite) echo python3.11 sqlite3 ;;
+        fingerprint_fields | public_names) echo python3.11 clang++-22 ;;
         bench) echo benchmark ;;
         lint | format | linters | workflows | tidy | compilers | other_compilers | builds | tests/build*) echo python3.11 ;;
     esac
