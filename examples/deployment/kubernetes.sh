@@ -60,7 +60,7 @@ offline() ( # NUMBER COMMAND...
         kubectl exec --stdin="${WITH_INPUT:-false}" locks-offline -- "${@:2}"
 )
 
-# Renames that pod's data directory, if it exists.
+# Renames that pod's data directory, if it exists. Delete /data/replica.old-* once the new cluster works.
 set_aside() { # NUMBER
     # shellcheck disable=SC2016 # The shell in the pod expands the arguments.
     offline "$1" sh -c '[ ! -e "$1" ] || mv -T "$1" "$1.old-$2"' sh /data/replica "$(date +%s)"
@@ -88,7 +88,8 @@ grow_to() ( # COUNT
 )
 
 # Removes the last pod. Its replica leaves the membership first, because the cluster would otherwise keep counting the replica
-# as a voter that is down.
+# as a voter that is down. After an error, the removal may still take effect, so repeat this until it succeeds. A new pod that
+# inherits the volume of a removed member never becomes ready, and needs replace_volume.
 shrink() (
     set -e
     last=$(($(pod_count) - 1))
@@ -111,13 +112,16 @@ replace_volume() ( # NUMBER
     fi
 )
 
-# For a pod on a dead host. First make sure that the host is powered off, or the old replica may run beside its replacement.
+# Kubernetes never finishes deleting a pod on a dead host, so run this in another terminal if replace_volume or stop_all waits.
+# First make sure that the host is powered off, or the old replica may run beside its replacement.
 release_pod() ( # NUMBER
     kubectl delete "pod/locks-${1:?usage: release_pod NUMBER}" --force --grace-period=0
 )
 
 # Applies locks.yaml, and evicts one pod at a time. Kubernetes refuses each eviction while another pod is not ready.
 # That rule protects the majority only if the pods are exactly the voters.
+# If a pod does not become ready, this keeps waiting. To roll back, interrupt it, apply locks.yaml with the previous image,
+# delete the failed pod, and run it again.
 roll_out() (
     set -e
     [[ $(voter_count) == "$(pod_count)" ]] || fail "The pods are not the voters"
@@ -167,6 +171,7 @@ inspect() ( # NUMBER
 
 # Makes a new cluster from the replica ID on the volume NUMBER. Name all other volumes that still have data. Their data is moved
 # aside, because the old replicas would continue as the old cluster if a majority of them started.
+# First delete the PersistentVolumeClaim of any volume that cannot be mounted.
 recover_from() ( # NUMBER ID OTHER_NUMBER...
     set -e
     (($# >= 2)) || fail "usage: recover_from NUMBER ID OTHER_NUMBER..."
@@ -178,6 +183,7 @@ recover_from() ( # NUMBER ID OTHER_NUMBER...
 
 # Makes a new cluster from locks-backup.tar. Name all volumes that exist, including 0. Their data is moved aside only after
 # --restore has accepted the backup. If the function is interrupted before the pods start, repeat it.
+# If the claim data-locks-0 is gone, first create it from locks-init.yaml, without the Job.
 restore_backup() ( # NUMBER...
     set -e
     (($# >= 1)) || fail "usage: restore_backup NUMBER..."

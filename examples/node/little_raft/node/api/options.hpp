@@ -47,7 +47,7 @@ struct NodeOptions {
     Duration election_timeout = std::chrono::milliseconds(500);  ///< Drawn up to twice this.
     std::uint64_t snapshot_every = 10'000;                       ///< Entries of the log.
     std::size_t waiting_bytes_max = std::size_t{64} << 20;       ///< Of commands that wait here.
-    /// Gets each line of the log. The default writes to standard error.
+    /// Gets each line of the log, of every level. The default writes to standard error.
     node::EventHook on_event = node::print_event;
 
     // For Node::recover, one of these three, or of the three further down.
@@ -57,7 +57,7 @@ struct NodeOptions {
 
     /// Set by node_options(). With it, Node's constructor acts for the whole program: it carries
     /// out a recovery and exits, and it prints what prevents a start and exits instead of throwing.
-    /// It also ignores SIGPIPE and SIGXFSZ.
+    /// It also keeps SIGPIPE, SIGXFSZ and SIGHUP from killing the process.
     std::string program = {};
 
     // Also for Node::recover.
@@ -76,7 +76,8 @@ struct NodeOptions {
     /// within an election timeout, no two replicas' clocks may drift apart by more than this.
     std::optional<Duration> lease_drift = {};
 
-    /// Whether the directory has the socket for `--admin`. Empty: if `program` is set.
+    /// Whether the directory has the socket for `--admin`, which only root and the replica's user
+    /// can open. Empty: if `program` is set.
     std::optional<bool> admin_socket = {};
     /// [IP:]port of the status page and the metrics; on loopback without an IP. Empty: there are
     /// none.
@@ -105,7 +106,8 @@ struct NodeOptions {
 
     /// While this replica is a member, the version of the machine does not rise above this, unless
     /// an operator releases it. So an earlier program can still replace this program. The directory
-    /// stores the hold, so it also applies to later starts without this option.
+    /// stores the hold, so it also applies to later starts without this option. It must be at least
+    /// the machine's node_version_min.
     std::optional<std::uint64_t> hold_version = {};
 
     /// A text for NodeStatus::advertised of all members, such as this replica's address for

@@ -15,6 +15,7 @@ namespace little_raft::node::detail {
 /// The operator may also find yesterday's backup there, so the existence of a file proves nothing.
 ///
 /// This runs in the process of --admin, and changes no file. Construct it before the backup begins.
+/// The replica counts a backup that fails this check as a success, so no alert reports it.
 class BackupCheck {
  public:
     explicit BackupCheck(std::string absolute_path) : path_(std::move(absolute_path)) {}
