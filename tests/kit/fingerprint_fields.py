@@ -1,4 +1,4 @@
-"""The inventory in tests/testing/little_raft_testing/simulator/fingerprint.hpp must name exactly the fields of the replica's state and of its messages.
+"""The inventory in the kit's fingerprint.hpp must name exactly the fields of the replica's state and of its messages.
 
 The exhaustive search skips a state whose fingerprint it has seen, so a field that the fingerprint overlooks hides states without
 any warning. The fields come from clang's syntax tree. Usage: fingerprint_fields.py CLANG
