@@ -12,6 +12,8 @@ foreach(page IN ITEMS README.md ${pages})
 endforeach()
 little_raft_add_test(docs.test_names docs test_names.py
                      COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/test_names.py" "${PROJECT_BINARY_DIR}")
+little_raft_add_test(docs.protobuf_recipe docs protobuf_recipe.py
+                     COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/protobuf_recipe.py")
 
 # The starters' tests need Debian's Python, which has PyYAML.
 set(consumers "${PROJECT_SOURCE_DIR}/tests/build/consumers")
