@@ -1,4 +1,20 @@
-// A service registry with leases, long polls and retries. README.md has its HTTP API.
+// A service registry over HTTP, on --host and --port. A server registers its address under a
+// service name, and that lease expires after `ttl` seconds unless the server renews it.
+//
+// - POST /services/NAME, with the form fields `address` and `ttl`, returns a new lease's number.
+// - POST /leases/N, with the field `ttl`, renews a lease, or ends it if `ttl` is 0.
+// - GET /services/NAME returns the word `version`, a number that changes whenever the service does,
+//   and the addresses. With ?seen=NUMBER, it waits up to 30 s for the number to change. With
+//   ?stale=1, it reads the local state, which may be out of date.
+//
+// After status 503 or no response, repeat the request on another replica with the same
+// Idempotency-Key header. After an outage, a lease that is due gets a grace period of 5 s, or
+// --grace SECONDS, so retry a renewal at shorter intervals. A lease that nobody renews can stay
+// listed for up to three grace periods beyond its `ttl`.
+//
+// The port has neither authentication nor TLS. Each long poll occupies one of 128 threads, so
+// renewals wait when all are busy. Two registries with the same --port on one host both start, and
+// each receives some of the requests.
 #include "registry.hpp"
 
 #include <httplib.h>

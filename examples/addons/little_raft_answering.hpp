@@ -129,7 +129,8 @@ std::uint64_t size_of([[maybe_unused]] const T& transition) {
 
 }  // namespace answering_detail
 
-/// Your transition with its id. Messages and the storage contain this type.
+/// Your transition with its id. Messages and the storage contain this type, so your own encoding
+/// needs both fields. The id uses all 64 bits, and survives neither a double nor std::stoll.
 template <class T>
 struct RaftCall {
     std::uint64_t id = 0;  ///< Unique across replicas and restarts.
@@ -299,7 +300,8 @@ class WaitingCalls {
 /// Each callback runs exactly once, without a lock, and may make further calls. It runs on the
 /// polling thread, or at once if the queue is full or the replica has stopped. It must not block,
 /// throw or call the replica. Its pointer is null unless the outcome is `answered`, and is valid
-/// only during the callback.
+/// only during the callback. A callback that retries must limit its attempts, or it may recurse
+/// without end. Callbacks can run in the destructor, so what they use must outlive the machine.
 template <class M>
 class AnsweringMachine : public M, detail::PollsItsReplica {
  public:

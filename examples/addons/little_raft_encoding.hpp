@@ -11,6 +11,11 @@
 // own. decode() never reads past the end and refuses what encode() cannot have written. It does not
 // know who sent the bytes, and it does not notice every damaged byte: the transport checks that.
 //
+// A vector's items cannot be bools or empty structs, a map needs the default order, and a variant's
+// alternatives must differ. Use a struct for a pair or tuple, a vector for an array, a map for a
+// set or an unordered container, and a number for a duration. Numbers keep their width, so avoid
+// long and std::size_t if 32-bit and 64-bit hosts share the bytes.
+//
 // The fields() of a plain struct must list all of its members in one call, or it does not compile.
 // To leave a member out on purpose, list it as `bytes.omit(put.connection)`. For any other format,
 // write one fields() that takes a Writer& and one that takes a Reader&.

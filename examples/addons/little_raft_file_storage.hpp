@@ -14,10 +14,12 @@
 // file if it was not synced yet; such an end is cut off. Each record says how much of the file was
 // synced before it. If a record before that mark is unreadable, the file was damaged, not torn.
 // Each sync is followed by a record that changes nothing, so that the last writes get a mark too.
+// That record is not synced itself, so after a power loss they may have none until the next start.
 //
 // The other files hold one record each, and are replaced as a whole: `log.snapshot`, `log.owner`
 // with the replica's id, and `log.types` and `log.snapshot.types` with the layouts of the stored
-// types. Releases before 0.8.0 neither wrote nor read them.
+// types. Releases before 0.8.0 neither wrote nor read them. A layout says nothing about the content
+// of a string or of a custom encoding.
 //
 // Copy this file and little_raft_encoding.hpp next to little_raft.hpp. It needs a POSIX system.
 // Once the replica runs, only sync() waits for the disk (see little_raft_syncs_beside.hpp). After a

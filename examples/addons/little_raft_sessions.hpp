@@ -25,7 +25,7 @@
 // 1. It opens a session: {.sequence = nonce, .command = OpenSession{}}, where the nonce is a number
 //    of its own, as good as random. The answer, `opened`, brings its ClientId.
 // 2. It numbers what it asks for, rising from 1: {client, sequence, first_unanswered, transition}.
-// 3. If no answer comes, or `ask_again`, it sends the same with the same number, to any replica.
+// 3. If no answer comes, or `ask_again`, it sends the same with the same number, to the leader.
 // 4. With `first_unanswered` it says what it need not hear again: all answers below that number are
 //    there. Who waits for each answer before it asks for more says its own sequence there.
 // 5. It closes its session in the end, {.client = client, .command = CloseSession{}}, or is gone.
@@ -88,7 +88,7 @@ struct ClientId {
 /// replicas that are configured differently, during an upgrade say, still decide alike. They are
 /// for a server to choose, not for its clients; nor may a client use the session of another.
 struct OpenSession {
-    /// Sessions that there may be, this one included; those used least recently expire.
+    /// Sessions that there may be, this one included, so at least 1; the least recent expire.
     std::uint64_t sessions_max = 10'000;
     /// How far this client may go ahead of its first answer that is missing, and so how many
     /// answers are kept for it; at least 1.

@@ -121,7 +121,8 @@ TEST_CASE("a late poll, a clock that falls and one that stands still are told") 
     node.poll();
     CHECK(told(node) == "poll_late: the thread was busy or blocked by 300\n");
     for (int i = 0; i < 25'000; ++i) node.poll();
-    CHECK(told(node) == "clock_stands: the clock has not advanced in 10,000 polls\n");
+    CHECK(told(node) ==
+          "clock_stands: poll() keeps getting the same time; pass it the current time\n");
     node.advance(-7ms);
     CHECK(told(node) == "clock_fell: the clock went backwards by 7\n");
     node.now = lr::Time::min();

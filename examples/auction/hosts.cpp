@@ -1,0 +1,96 @@
+// The auction over TLS, with members that can change. See guide/across_hosts.md.
+//
+// The transport and the replica run in one thread, on an Asio event loop, and a second thread
+// passes each line of input to that loop. The log contains memberships, so this program cannot open
+// the files of service.cpp.
+#include <asio/use_future.hpp>
+#include <little_raft/node/transport/transport.hpp>
+#include <thread>
+
+#include "clients.hpp"
+
+// A snapshot replaces the log entries that changed the members, so it must record who they were.
+struct AuctionWithMembers : Auction {
+    std::string create_snapshot(lr::Index index, lr::Term term, const lr::Membership&) {
+        return Auction::create_snapshot(index, term);
+    }
+    void set_snapshot(const lr::Snapshot<std::string, lr::Membership>& snapshot) {
+        Auction::set_snapshot({snapshot.last_included, snapshot.data});
+    }
+};
+
+void print_membership(const lr::Membership& membership, lr::MembershipState state) {
+    using enum lr::TransitionState;  // MembershipState is another name for this type.
+    if (state == applied && membership.outgoing.empty()) {
+        std::cout << "members:";
+        for (const lr::Member& member : membership.members)
+            std::cout << ' ' << member.id.value << (member.learner ? "/learner" : "");
+        std::cout << std::endl;
+    } else if (state != queued && state != committed && state != applied) {
+        std::cout << (state == abandoned_not_leader ? "refused, ask the leader"
+                                                    : "the change was not completed")
+                  << std::endl;
+    }
+}
+
+int main(int count, char** arguments) try {
+    const auto self = lr::node::parse_member_list(count > 1 ? arguments[1] : "");
+    const bool is_init = count > 2 && std::string_view(arguments[2]) == "--init";
+    // A member that joins later has no list of founders.
+    const auto founders = lr::node::parse_member_list(count > 2 && !is_init ? arguments[2] : "");
+    require(self.size() == 1 && count <= 3, "usage: hosts ID=IP:PORT [--init | FOUNDERS]");
+    const char* secret = std::getenv("AUCTION_SECRET");
+    require(secret && std::strlen(secret) >= 32,
+            "set AUCTION_SECRET to the output of: openssl rand -hex 32");
+    const lr::ReplicaId id = self[0].id;
+    const lr::node::Address address = *lr::node::Address::parse(self[0].address);
+
+    lr::Directory directory("host" + std::to_string(id.value));
+    using Storage = lr::FileStorage<Machine::Transition, lr::Membership>;
+    if (is_init) {
+        Storage::create(directory);
+        return 0;
+    }
+    Storage storage(directory);
+    lr::ExactlyOnceMachine<AuctionWithMembers> auction;
+
+    asio::io_context io;
+    // The transport can listen only on an IP address. With host names, set bind to "".
+    const lr::node::TransportOptions<> options{
+        .id = id, .address = address, .bind = address.host, .cluster = "auction", .secret = secret};
+    lr::node::Transport<Machine::Transition, Machine::SnapshotData> transport(io, options);
+    std::optional<lr::Membership> wanted;
+    transport.on_change_possible = [&] { return std::exchange(wanted, {}); };
+    transport.on_membership = print_membership;
+    transport.listen();
+    lr::Replica replica{id, founders, transport, auction, storage};
+
+    auto handle = [&](const std::string& line) {
+        if (!line.starts_with("/members ")) return serve(auction, line);
+        try {
+            wanted = lr::Membership{lr::node::parse_member_list(line.substr(9))};
+        } catch (const std::invalid_argument& error) {
+            std::cout << error.what() << std::endl;
+        }
+    };
+    std::thread input([&, lines = 0U]() mutable {
+        for (std::string line; std::getline(std::cin, line);) {
+            asio::post(io, [&, line] { handle(line); });
+            // Messages must not queue behind a flood of input.
+            if (++lines % 100 == 0) asio::post(io, asio::use_future).wait();
+        }
+        asio::post(io, [&] { io.stop(); });  // The end of standard input ends the program.
+    });
+
+    while (!io.stopped()) {
+        const lr::Time next = auction.poll(replica, lr::Clock::now());
+        if (auto fault = replica.status().fault) require(false, std::string(*fault).c_str());
+        transport.flush();       // Sends the messages of this poll.
+        io.run_one_until(next);  // Waits for a message, a client or the replica's next timer.
+        // Handles a bounded part of what else has arrived.
+        for (int i = 0; i < 1000 && io.poll_one(); ++i) continue;
+    }
+    input.join();
+} catch (const std::exception& error) {
+    require(false, error.what());
+}
