@@ -94,9 +94,10 @@ def main() -> None:
         assert bid("not_utf8", "amount: 3") == "stopped: the message cannot be parsed"
         assert bid("unreadable", "amount: 0") == "stopped: the message cannot be parsed"
 
-        # Every bid that was committed is still there, also for a program whose message has a new field.
-        files["bid.proto"] = files["bid.proto"].replace("amount = 2;", "amount = 2;\n  bytes bidder = 3;")
+        # Every bid that was committed is still there, also for a program whose message has new fields.
+        files["bid.proto"] = files["bid.proto"].replace("amount = 2;", "amount = 2;\n  bytes bidder = 3;\n  string note = 4;")
         build()
+        assert bid("none", r'amount: 5 note: "\xff"') == "stopped: the message cannot be parsed"
         expected = 'highest { amount: 1 } highest { amount: 2 } highest { amount: 3 } highest { amount: 4 bidder: "acme" }'
         assert bid("none", 'amount: 4 bidder: "acme"') == expected
 
