@@ -130,7 +130,8 @@ std::uint64_t size_of([[maybe_unused]] const T& transition) {
 }  // namespace answering_detail
 
 /// Your transition with its id. Messages and the storage contain this type, so your own encoding
-/// needs both fields. The id uses all 64 bits, and survives neither a double nor std::stoll.
+/// needs both fields. The id uses all 64 bits, so it does not survive conversion to a double or
+/// parsing with std::stoll.
 template <class T>
 struct RaftCall {
     std::uint64_t id = 0;  ///< Unique across replicas and restarts.

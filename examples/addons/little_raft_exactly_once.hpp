@@ -333,7 +333,8 @@ class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSess
         : Base(options, std::forward<Arguments>(arguments)...) {}
 
     /// Opens a session on the leader, and gives the callback the new client's id. It is safe to
-    /// repeat after any outcome, because a session that nobody uses expires.
+    /// repeat after any outcome, because a session that nobody uses expires. If you pass `limits`,
+    /// set answers_max in them too, because OpenSession's own default is higher.
     void open_session(Duration timeout,
                       std::function<void(RaftCallStatus, const ClientId*)> callback,
                       OpenSession limits = {.answers_max = 8}) {

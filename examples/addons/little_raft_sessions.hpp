@@ -88,7 +88,8 @@ struct ClientId {
 /// replicas that are configured differently, during an upgrade say, still decide alike. They are
 /// for a server to choose, not for its clients; nor may a client use the session of another.
 struct OpenSession {
-    /// Sessions that there may be, this one included, so at least 1; the least recent expire.
+    /// The most sessions that may exist, including this one, so 0 counts as 1. Beyond that, the
+    /// least recently used sessions expire.
     std::uint64_t sessions_max = 10'000;
     /// How far this client may go ahead of its first answer that is missing, and so how many
     /// answers are kept for it; at least 1.
