@@ -343,7 +343,7 @@ TEST_CASE("versions_no_snapshot_of_a_database_that_is_an_upgrade_ahead") {
     cluster.options[1].directory = earlier;
     cluster.options[1].snapshot_every = 1;
     cluster.options[1].on_event = [&](const node::Event& event) {
-        if (has(event.text, "an upgrade that the log has not reached yet")) is_refused = true;
+        if (has(event.text, "the database has already been migrated")) is_refused = true;
     };
     cluster.start(1, {1, 2, 1});
     CHECK(eventually([&] { return is_refused.load(); }));

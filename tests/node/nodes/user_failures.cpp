@@ -121,7 +121,8 @@ void check_error(std::future<T> future, NodeError::Kind kind, const std::string&
 TEST_CASE("failing_apply_read_and_callback_leave_the_node_running") {
     SoleVoter replica;
     check_error(replica.node.submit("apply"), NodeError::threw,
-                "apply threw what is no std::exception");
+                "the state machine threw something that is not a std::exception, so the cause is "
+                "unknown; catch it there, and throw a std::exception with a message instead");
 
     std::optional<NodeResult<int>> read;
     replica.node.read_then([](const Failing&) -> int { throw Foreign(); },

@@ -68,9 +68,9 @@ Answer answer_of(const M& machine, const auto& change) {
         if (!detail::fails_only_command(machine)) throw;
         return {.bytes = thrown.what(), .threw = true};
     } catch (...) {
-        constexpr const char* text = "apply threw what is no std::exception";
-        if (!detail::fails_only_command(machine)) throw ReplicaFault(text);
-        return {.bytes = text, .threw = true};
+        if (!detail::fails_only_command(machine))
+            throw ReplicaFault(explain_exception(foreign_exception));
+        return {.bytes = std::string(foreign_exception), .threw = true};
     }
 }
 

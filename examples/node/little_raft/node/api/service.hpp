@@ -36,6 +36,19 @@ struct Answer {
     std::uint32_t signature = 0;
 };
 
+/// The bytes of an Answer whose exception had no what(). Answers are stored for retries, so this
+/// text stays, and explain_exception() replaces it where people see it.
+inline constexpr std::string_view foreign_exception = "apply threw what is no std::exception";
+
+/// Returns the text to show for the bytes of an Answer that threw.
+inline std::string explain_exception(std::string_view bytes) {
+    if (!bytes.ends_with(foreign_exception)) return std::string(bytes);
+    bytes.remove_suffix(foreign_exception.size());
+    return std::string(bytes) +
+           "the state machine threw something that is not a std::exception, so the cause is "
+           "unknown; catch it there, and throw a std::exception with a message instead";
+}
+
 /// Returns the bytes of a state as it was when this was made. Called once, in any thread.
 using SavedState = std::function<std::string()>;
 

@@ -157,7 +157,9 @@ class StateKeeper {
         if (storage_.node_version() > cluster_.node_version &&
             state_.runner().is_behind_database(state_.position().index + 1))
             throw std::runtime_error(
-                "the database contains an upgrade that the log has not reached yet");
+                "the database has already been migrated to a newer application version, but the "
+                "log has not been applied that far. Snapshots resume once this replica catches "
+                "up; if it does not, check that its cluster has a leader");
         save_job_ = jobs_.save(Files::Target::snapshot, std::move(draft), std::move(install),
                                std::move(cancelled_save_));
     }

@@ -41,7 +41,9 @@ inline constexpr UpgradeFault changed_start{
 inline constexpr UpgradeFault start_without_migration{
     "a new state machine is missing the effects of the dropped migrations",
     "The constructor or open() must create the state that the earlier release reaches when it "
-    "upgrades a new state machine to node_version_min."};
+    "upgrades a new state machine to node_version_min. If a migration used context.number, term "
+    "or cluster, that is impossible: record a new golden file, and delete this one once no "
+    "replica runs the earlier release."};
 inline constexpr UpgradeFault unreadable_snapshot{"an old snapshot no longer loads",
                                                   keep_old_format};
 inline constexpr UpgradeFault changed_snapshot{"an old snapshot loads as a different state",
@@ -94,7 +96,7 @@ inline std::string describe_next_timer(const RecordedInput& input, const Reactio
 /// Empty unless the text of an exception is known.
 inline std::string quote_exception(const Reaction& reaction) {
     if (reaction.kind != Reaction::threw || reaction.answer.empty()) return {};
-    return fmt::format(" \"{}\"", printable(reaction.answer));
+    return fmt::format(" \"{}\"", printable(explain_exception(reaction.answer)));
 }
 
 /// Returns the descriptions of `a` and `b` if the reactions differ.
