@@ -4,7 +4,9 @@
 //
 // A call completes with (std::exception_ptr, T), or without the T if that is void. Its handler is
 // posted to the associated executor, whose context has work until then and must outlive the call.
-// It cannot be cancelled, but ends by its timeout. The guide is examples/guide/node_clients.md.
+// By default, that is asio::system_executor. With use_awaitable or use_future, a failed call
+// throws. A call cannot be cancelled, but ends by its timeout. With clang++ and libstdc++, Asio
+// 1.22 has no coroutines, but the other tokens work. The guide is examples/guide/node_clients.md.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_NODE_ASIO_HPP

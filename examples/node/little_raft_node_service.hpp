@@ -19,7 +19,23 @@
 #include "little_raft/node/service/front.hpp"
 
 /// Lists the fields of a struct that requests or responses contain. Write it in the namespace of
-/// the struct. A struct without fields needs no list.
+/// the struct. A struct without fields needs no list. Clients never see unlisted fields.
+///
+/// In a request:
+/// - Times are rounded down to the field's unit, but a sys_days takes only a date or midnight UTC.
+/// - A variant prefers the alternative that would write the value the same way, so "5" is a string.
+/// - Your own from_json may normalize a string, but not change an integer. It should throw on
+///   invalid input, because the service tries garbage in place of a changed value, and rejects the
+///   request if the result is the same.
+///
+/// In a URL, the field's type decides how the text is parsed:
+/// - A bool may be `true`, `True` or `1`.
+/// - For a variant of `long` and `std::string`, `7` is a number, whereas `07`, `1.0`, `[7]` and a
+///   quoted 7 are strings. With a `double`, `1.0` and `1e-7` are numbers too.
+/// - A list parameter that is given once is the whole list if it is valid JSON for that list.
+///
+/// In a response, NaN and infinity become null, and times are clamped to the years 0 to 9999. A
+/// string that is not valid UTF-8 gives the status 500.
 #define LITTLE_RAFT_JSON(Type, ...)                                                              \
     void little_raft_json_fields(std::type_identity<Type>, auto& little_raft_value,              \
                                  const auto& little_raft_use) {                                  \
@@ -37,7 +53,10 @@
                     std::type_identity<std::remove_cvref_t<decltype(little_raft_value->name)>>());
 
 /// Lets a std::string field of a route's arguments receive the name of the caller. No client can
-/// set the field, so the struct must have no from_json. Write it in the namespace of the struct.
+/// set the field, so the struct must have no from_json. Write it in the namespace of the struct. In
+/// a nested struct, LITTLE_RAFT_JSON must list every field on the path to it, or the service
+/// refuses to start, although it cannot look inside a class that is not an aggregate. If you add
+/// such a field to a command, that command gets the status 503 until all replicas are upgraded.
 #define LITTLE_RAFT_JSON_CALLER(Type, field)                                 \
     [[maybe_unused]] auto little_raft_json_caller(                           \
         const ::little_raft::node::detail::web::SameOrDerived<Type> auto*) { \
@@ -50,14 +69,21 @@
                   "little_raft: write LITTLE_RAFT_JSON_CALLER in the namespace of the struct");
 
 /// Lets a listed field of a command take the whole body. The other fields come from the path and
-/// the query. Write it after the struct's LITTLE_RAFT_JSON.
+/// the query. Write it after the struct's LITTLE_RAFT_JSON. To accept any JSON, make the field an
+/// nlohmann::json, and give that type a NodeCodec.
 #define LITTLE_RAFT_JSON_BODY(Type, field)                                                \
     [[maybe_unused]] constexpr auto little_raft_json_body(const Type*) { return #field; } \
     static_assert(::little_raft::node::detail::web::HasBodyField<Type>,                   \
                   "little_raft: write LITTLE_RAFT_JSON_BODY in the namespace of the struct");
 
 /// Lets clients send any number for an enum, also a number without an enumerator. Write it in the
-/// namespace of the enum.
+/// namespace of the enum. That is the default for an enum with fewer than two enumerators from 0 to
+/// 63, and for an enum class with the operator `|` or `&`.
+///
+/// Other enums accept only enumerators, which must lie between -128 and 255 unless
+/// NLOHMANN_JSON_SERIALIZE_ENUM lists them. A result that this list omits gives the status 500,
+/// unless your own to_json hides it. Behind your own from_json, only an enum class without gaps is
+/// checked, in a command without a custom codec, and the field's default is always accepted.
 #define LITTLE_RAFT_JSON_NUMBER(Enum) \
     void little_raft_json_number(std::same_as<std::type_identity<Enum>> auto) {}
 
@@ -85,7 +111,9 @@ class NodeService {
                       std::forward<Further>(further)...) {}
 
     /// A service with callers. `find_caller` sees the headers of each request, from run() on. Keys
-    /// and client ids count for each caller, and the service needs no --token-file.
+    /// and client ids count for each caller, and the service needs no --token-file. If it has one,
+    /// requests need that token too, which suits a gateway that names the caller in another header.
+    /// So leave it out if callers send their own bearer tokens.
     template <class... Further>
     NodeService(NodeCallerFunction find_caller, int argc, const char* const* argv,
                 NodeOptions defaults = {}, NodeProgramOptions own = {}, Further&&... further)
@@ -109,7 +137,8 @@ class NodeService {
 
     /// A GET of the path returns `look(machine)` or `look(machine, arguments)`, as Node::read does.
     /// An empty optional or std::out_of_range gives the status 404, and std::invalid_argument 400.
-    /// `look` must not wait for the node; use watch() to wait for a change.
+    /// `look` must not wait for the node; use watch() to wait for a change. The client gets the
+    /// text of a std::invalid_argument.
     template <class Arguments = NoArguments, class Read>
     void read(const std::string& path, Read look) {
         front_.add(
@@ -126,7 +155,10 @@ class NodeService {
                                                                     std::move(look), wait));
     }
 
-    /// A GET of the path returns a description of all other routes, in OpenAPI 3.1.
+    /// A GET of the path returns a description of all other routes, in OpenAPI 3.1. It needs the
+    /// same credentials as they do. Some schemas allow more than the service: each command lists
+    /// all alternatives of the answer, a custom conversion allows any JSON, and the names of an
+    /// enum are only examples unless it is an 8-bit enum class.
     void serve_openapi(const std::string& path, const std::string& title,
                        const std::string& version = "1") {
         auto route = node::detail::web::make_route<NoArguments, void>(path);

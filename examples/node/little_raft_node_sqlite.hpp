@@ -30,7 +30,8 @@ class NodeSqlite {
     /// Calls `change(NodeSqliteConnection&)` in a transaction, and returns its result. Call it at
     /// most once for each command, timer or migration. An import passes `{}` as the context, as
     /// often as it needs. After an exception, nothing is written, and the call does not count.
-    /// SQLite's clock shows `context.time` meanwhile, except in an import.
+    /// SQLite's clock shows `context.time` meanwhile, except in an import. RAISE(ROLLBACK) and ON
+    /// CONFLICT ROLLBACK reject the whole call, even if `change` catches the error.
     template <class Change>
     auto write(const NodeApplyContext& context, Change&& change) {
         const auto command = node_enter_command(context);
@@ -82,7 +83,8 @@ class NodeSqlite {
     }
 
     /// Returns a function that copies the whole database, as it is now. Only that function creates
-    /// the directory, so the node notices if the function has not run.
+    /// the directory, so the node notices if the function has not run. Commands continue during the
+    /// copy, unless disk space is low.
     [[nodiscard]] NodeCheckpointWork checkpoint(const std::filesystem::path& directory) const {
         return [reader = begin_reading(),
                 file = directory / settings_.file](const NodeOnProgress& on_progress) {

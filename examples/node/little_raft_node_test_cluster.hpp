@@ -26,6 +26,9 @@ namespace little_raft {
 /// One thread controls the cluster. Other threads may use a replica while that thread does not end
 /// it. A bad index throws std::out_of_range, other misuse std::logic_error, and
 /// a timeout std::runtime_error.
+///
+/// To test a restore, set `replicas` to 1. In `configure`, for index 0, call Node::recover with a
+/// copy of the options in which `restore` is set. Then add() the other replicas.
 template <class M>
 class NodeTestCluster {
  public:
@@ -89,6 +92,7 @@ class NodeTestCluster {
     }
 
     /// Ends the replica between two turns of its loop. It hands nothing over, and its calls fail.
+    /// Unsynced writes are not lost; only check_node simulates that.
     void kill(std::size_t index) {
         require_node(index);
         log_fault(index, "killed");
@@ -96,7 +100,8 @@ class NodeTestCluster {
         destroy(index);
     }
 
-    /// Starts a replica that does not run, with its directory, its address and a new machine.
+    /// Starts a replica that does not run, with its directory, its address and a new machine. This
+    /// makes a new Node, which needs its own call of while_leading().
     void restart(std::size_t index) {
         if (is_running(index)) throw misuse(index, "is running; stop or kill it first");
         destroy(index);
@@ -104,7 +109,8 @@ class NodeTestCluster {
         start(index);
     }
 
-    /// Nothing passes between this replica and the others until heal(), also across a restart.
+    /// Nothing passes between this replica and the others until heal(), also across a restart. A
+    /// cluster cannot be split into two connected groups.
     void isolate(std::size_t index) {
         site_.check_index(index);
         site_.relay.set_isolated(index, true);

@@ -29,6 +29,11 @@ namespace little_raft::testing {
 /// To choose ids that exist, it may take a `const M&` as its last argument. A function that takes
 /// only a `const M&` may return an rc::Gen. LITTLE_RAFT_SEED and LITTLE_RAFT_SCHEDULES override the
 /// settings.
+///
+/// Spell out the type of the generator's state parameter instead of using `auto`. The check goes
+/// through all versions of M. It compares answers, the fields of a plain struct, and an adapter's
+/// data, which for SQLite includes the names in the schema. It warns of a command or timer that
+/// never changes the state, which a counter of requests would hide, and fails if none does.
 template <class M, class Generator>
 NodeCheck check_node(Generator generator, const NodeCheckSettings& settings = {}) {
     using namespace node::detail::simulation;
@@ -46,7 +51,8 @@ NodeCheck check_node(Generator generator, const NodeCheckSettings& settings, con
 }
 
 /// Writes commands, their answers and snapshots to a file, for check_node_upgrade in later
-/// releases. The generator is as for check_node. It fails rather than change an existing file.
+/// releases. The generator is as for check_node. It fails rather than change an existing file. If
+/// it prints a warning, improve the generator and record a new file.
 template <class M, class Generator>
 [[nodiscard]] NodeCheck record_node(Generator generator, const std::filesystem::path& file,
                                     const NodeRecordSettings& settings = {}) {
@@ -69,6 +75,11 @@ template <class M, class Generator>
 
 /// Whether M treats the commands and snapshots in an earlier release's record as that release did,
 /// and migrates them to its own version alike from the log and from a snapshot.
+///
+/// Give each type with save, encode or a NodeCodec an operator==, or the check has to guess whether
+/// the order of saved items matters. Without `compare_answers`, an on-disk machine needs an adapter
+/// or an operator==. The check never runs the earlier release, so it cannot tell whether that reads
+/// M's snapshots. Only check_node finds a migration that reads a clock in whole seconds.
 template <class M>
 [[nodiscard]] NodeCheck check_node_upgrade(const std::filesystem::path& file,
                                            const NodeUpgradeCheckSettings& settings = {}) {

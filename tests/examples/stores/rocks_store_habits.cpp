@@ -1,6 +1,5 @@
 // What RocksDB's documentation recommends, inside a NodeRocksDb, and what a crash leaves of its
 // write-ahead log.
-#include <fmt/format.h>
 #include <rocksdb/compaction_filter.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/merge_operator.h>
@@ -8,6 +7,7 @@
 #include <rocksdb/sst_file_writer.h>
 
 #include "check_adapter.hpp"
+#include "examples/rocks_store/expiring_tokens.hpp"
 #include "little_raft_node_rocksdb.hpp"
 
 using namespace little_raft;
@@ -47,49 +47,6 @@ struct KeepAll : rocksdb::CompactionFilter {
     const char* Name() const override { return "KeepAll"; }
 };
 
-// The manual shows this machine.
-struct Tokens : NodeRocksDb {
-    using Time = std::chrono::system_clock::time_point;
-    using Command = std::string;  // Keeps this token for an hour from now.
-    Tokens() : NodeRocksDb({.families = {"by_expiry", "timer"}}) {}
-
-    void apply(const Command& token, const NodeApplyContext& context) {
-        const std::string expiry = sortable(context.time + std::chrono::hours(1));
-        const std::optional<std::string> next = get("next", family("timer"));
-        write(context, [&](rocksdb::WriteBatch& batch) {
-            if (const auto earlier = get(token))
-                batch.Delete(family("by_expiry"), *earlier + token);
-            batch.Put(token, expiry);
-            batch.Put(family("by_expiry"), expiry + token, token);
-            if (!next || expiry < *next) batch.Put(family("timer"), "next", expiry);
-        });
-    }
-    std::optional<Time> next_timer() const {
-        const std::optional<std::string> next = get("next", family("timer"));
-        return next ? std::optional(Time(Time::duration(std::stoll(*next)))) : std::nullopt;
-    }
-    void on_timer(const NodeApplyContext& context) {
-        const std::string now = sortable(context.time);
-        write(context, [&](rocksdb::WriteBatch& batch) {
-            batch.Delete(family("timer"), "next");
-            const auto expire = [&](std::string_view key, std::string_view token) {
-                const std::string_view expiry = key.substr(0, now.size());
-                if (expiry > now) {
-                    batch.Put(family("timer"), "next", expiry);
-                    return false;
-                }
-                batch.Delete(family("by_expiry"), key);
-                batch.Delete(token);
-                return true;
-            };
-            scan(get("next", family("timer")).value(), expire, family("by_expiry"));
-        });
-    }
-    static std::string sortable(Time time) {
-        return fmt::format("{:020}", time.time_since_epoch().count());
-    }
-};
-
 }  // namespace
 
 TEST_CASE("a timer expires keys, and a renewed key lives on") {
@@ -99,7 +56,7 @@ TEST_CASE("a timer expires keys, and a renewed key lives on") {
         context.time += minutes(minute);
         return context;
     };
-    Opened<Tokens> tokens;
+    Opened<ExpiringTokens> tokens;
     tokens.apply("renewed", at(1));
     tokens.apply("forgotten", at(2));
     tokens.apply("renewed", at(3));
@@ -110,7 +67,7 @@ TEST_CASE("a timer expires keys, and a renewed key lives on") {
     CHECK((!tokens.get("renewed") && !tokens.next_timer()));
 
     const auto draw = [](testing::Random& random) { return std::to_string(random.below(9)); };
-    const testing::NodeCheck check = testing::check_node<Tokens>(draw, {.rounds = 2});
+    const testing::NodeCheck check = testing::check_node<ExpiringTokens>(draw, {.rounds = 2});
     CHECK_MESSAGE(check.passed, check.text);
 }
 

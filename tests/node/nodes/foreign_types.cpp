@@ -1,4 +1,4 @@
-// NodeCodec. The guide's page on it has the tests with protobuf and nlohmann::json.
+// NodeCodec. examples/node_recipes has the tests with protobuf and nlohmann::json.
 #include "tests/node/fixtures/foreign_types.hpp"
 
 #include <boost/circular_buffer.hpp>

@@ -150,7 +150,7 @@ std::string draw_lookalike() {
     return text;
 }
 
-/// A plain URL cannot tell a string from the number or bool that is spelt the same. The manual has
+/// A plain URL cannot tell a string from the number or bool that is spelt the same. The service has
 /// quotes for that, so such a string is left out in quotes too.
 std::string draw_unambiguous_lookalike() {
     const std::string text = draw_lookalike();

@@ -25,7 +25,9 @@ struct NodeRocksDbSettings {
     /// Changes the options before the database opens. `atomic_flush` stays on, and the adapter
     /// decides the place, the format and the recovery mode of the write-ahead log. The row cache
     /// and in-place updates stay off. Compaction filters, FIFO compaction and `inplace_callback`
-    /// are refused.
+    /// are refused. The default compression is Snappy, so choose another if your RocksDB does not
+    /// have it. Raise `info_log_level` only to investigate a problem, because RocksDB 7.8 aborts if
+    /// it cannot write its LOG. Unless the tables are block-based, a DeleteRange stops the replica.
     std::function<void(rocksdb::Options&)> configure = {};
     /// The column families besides the default family. Missing families are created.
     std::vector<std::string> families = {};

@@ -18,7 +18,8 @@ namespace little_raft::node::detail {
 /// that already belong to the WAL's file are safe from it. RocksDB's own preallocation is no help,
 /// because it also applies to tables, and takes its space however little is left.
 ///
-/// Failures are ignored, because the WAL works without a reserve as long as the disk has space.
+/// Failures are ignored, because the WAL works without a reserve as long as the disk has space. The
+/// reserve needs `fallocate`, and does not cover the new file that a flush starts.
 class WalReserve {
  public:
     explicit WalReserve(std::function<std::uint64_t()> free_bytes)

@@ -17,7 +17,7 @@ class SqliteTransaction;
 /// A connection to SQLite, for one thread at a time. Every error is an exception. Parameters and
 /// columns are numbers, enums or strings, or a std::optional of those for NULL. An unsigned 64-bit
 /// parameter needs NodeSqliteChecked or NodeSqliteBits, and a column must fit the type that it is
-/// read as.
+/// read as. Pass values as parameters, because prepared statements are cached by their text.
 class NodeSqliteConnection {
  public:
     /// Opens a database with the flags of sqlite3_open_v2.
@@ -78,7 +78,9 @@ class NodeSqliteConnection {
 
     /// The connection, for SQLite's own functions. NodeSqlite does not see their results, so an
     /// exception of your own stops the replica if the command has called this. Call it in each
-    /// command that needs it, instead of keeping the pointer or a prepared statement.
+    /// command that needs it, instead of keeping the pointer or a prepared statement. After such a
+    /// call has rolled back the transaction, make no further ones, because they hide the cause and
+    /// the replica stops.
     ///
     /// NodeSqlite needs the commit, update and WAL hooks, and an authorizer of your own turns off
     /// its checks of pragmas.

@@ -14,7 +14,9 @@ namespace little_raft {
 struct NodeSqliteSettings {
     /// The statements that fill a new database. They never run on an existing database, so a later
     /// change needs a migration. The table `raft` belongs to the adapter. They follow the rules of
-    /// a command, and SQLite's clock stands at the Unix epoch while they run.
+    /// a command, and SQLite's clock stands at the Unix epoch while they run. If clients choose
+    /// rowids, limit those with a CHECK constraint, because a very large one leaves few automatic
+    /// ids.
     std::string schema = {};
     /// The name of the database's file. Snapshots and backups contain that name.
     std::string file = "store.db";

@@ -43,7 +43,8 @@ constexpr auto check_adapter_members() {
             "little_raft: a data member of a state machine on an adapter is not replicated, and a "
             "restart resets it, so keep all state in the database. If every member is only "
             "configuration or a cache, declare static constexpr bool node_members_are_local = "
-            "true");
+            "true. A cache must not change any result, so update it only after write() has "
+            "returned, and clear it in your own close() before you call the adapter's");
 }
 
 }  // namespace little_raft::node::detail

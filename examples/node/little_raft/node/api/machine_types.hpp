@@ -39,12 +39,17 @@ struct ReplicaFault : std::runtime_error {
 };
 
 /// With `using NodeState = NodeStateOffLoop;` a machine lets another thread call its save, load,
-/// encode and decode. Nothing else touches the machine meanwhile.
+/// encode and decode. Nothing else touches the machine meanwhile. Otherwise they run on the loop,
+/// where a long save can trigger an election. It also allows `save(std::ostream&)` and
+/// `load(std::istream&)`, which do not buffer the whole snapshot. A load should free the old state
+/// first, so that the two are never in memory together. Plain fields need none of this, and save
+/// fastest in contiguous containers.
 struct NodeStateOffLoop {};
 
 /// Whether a machine promises that nothing depends on the iteration order of the unordered
 /// containers in its state. Declare `static constexpr bool node_ignores_hash_order = true;` in the
-/// machine, or specialize this variable for it.
+/// machine, or specialize this variable for it. The compiler cannot see a container behind your own
+/// save or encode, but check_node can.
 template <class M>
 inline constexpr bool node_ignores_hash_order = requires {
     requires M::node_ignores_hash_order;
@@ -55,12 +60,19 @@ inline constexpr bool node_ignores_hash_order = requires {
 /// - `std::string position() const`: the one stored last; empty if there is none.
 /// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
 ///   both or neither. It need not sync. Without an adapter, an exception stops this replica.
-///   `on_timer` and `on_node_upgrade`, if the machine has them, do the same.
+///   `on_timer` and `on_node_upgrade`, if the machine has them, do the same. Nothing else may
+///   write.
 /// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
 ///   from which open() gets the present state. They must not change afterwards. It may instead
-///   return a NodeCheckpointWork.
-/// - `void close()`.
-/// They are called in several threads, but one at a time.
+///   return a NodeCheckpointWork. It must neither use symbolic links nor keep the path. An
+///   exception fails only that snapshot.
+/// - `void close()`: the node may then replace the files, and call open() again.
+/// They are called in several threads, but one at a time. Also declare `node_has_thread`, or a
+/// stall in the leader's database triggers an election.
+///
+/// With `static bool node_file_never_changes(std::string_view name)`, the node links a file instead
+/// of copying it if that returns true for its path in a checkpoint. Any thread may call it. Safety:
+/// the database may delete such a file, but a write to it would corrupt the snapshot.
 struct NodeStateOnDisk {};
 
 /// Long work calls this after each step of at most a megabyte, with the bytes of that step. It

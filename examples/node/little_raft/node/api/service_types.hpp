@@ -36,7 +36,10 @@ struct NodeSubmitOptions {
     /// The command makes the state smaller. So it is still accepted when the disks are nearly full.
     bool frees_room = false;
     /// Above 0, `key` names a client that has one command under way at a time, and this numbers
-    /// its commands from 1 on. Only a retry with the client's last number gets the first answer.
+    /// its commands from 1 on. Only a retry with the client's last number gets the first answer. A
+    /// higher number is applied, and a lower one fails with `unknown` and the reason old_sequence.
+    /// After forgotten_client, a client may send its command under a new key only if no earlier
+    /// attempt can have been applied.
     std::uint64_t sequence = 0;
     /// The command is refused unless this replica leads now, and puts the command into the log in
     /// the same term. The reason of that refusal is term_is_over. With a key, the refusal needs a
@@ -45,6 +48,7 @@ struct NodeSubmitOptions {
     /// Identifies the client's request, for example by its body. A command with a used key also
     /// counts as a retry if it has the same fingerprint. Set it if you add a time or a random value
     /// to each attempt, or if the command has parts with a custom encoding, which are not compared.
+    /// Also set it if a field's default differs between replicas or releases.
     std::optional<std::string> fingerprint = {};
 };
 

@@ -1,6 +1,7 @@
 // The codec saves only a container's items, so a ring buffer gets its capacity from the value into
 // which it is read. With another capacity, it would drop other items than the original. This file
-// detects that before a command or a state is written. It costs nothing for other types.
+// detects that before a command or a state is written. It costs nothing for other types. In an
+// answer, a ring buffer grows to hold its items.
 #ifndef LITTLE_RAFT_NODE_CAPACITY_CHECK_HPP
 #define LITTLE_RAFT_NODE_CAPACITY_CHECK_HPP
 

@@ -18,6 +18,9 @@ namespace little_raft {
 ///     static std::optional<T> decode(std::string_view bytes);
 ///
 /// It takes the place of any other encoding of T. Every file that uses T with a node must see it.
+/// Never specialize it for a standard type, because the node's own files use those too. If decode
+/// rejects what encode has written, the command is refused, or the snapshot fails and the log is
+/// kept.
 template <class T>
 struct NodeCodec {
     using LittleRaftUnspecialized = void;

@@ -26,7 +26,8 @@ struct NodeRequestHeaders {
 /// A NodeCallerFunction throws this to refuse a request with a status of its choice.
 class NodeCallerRefusal : public std::runtime_error {
  public:
-    /// The status is 401, 403, 429 or 503. The client gets the text, which is not logged.
+    /// The status is 401, 403, 429 or 503. The client gets the text, which is not logged. Use 429
+    /// to turn away one caller, because a proxy takes 503 for a failure of the replica.
     NodeCallerRefusal(int status, const std::string& text) : runtime_error(text), status_(status) {
         if (status != 401 && status != 403 && status != 429 && status != 503)
             throw std::invalid_argument(
@@ -41,7 +42,8 @@ class NodeCallerRefusal : public std::runtime_error {
 
 /// Returns the name of a request's caller. No name, an empty name or any exception other than a
 /// NodeCallerRefusal gives the status 401. The function runs in the thread that serves all clients,
-/// so it must not block.
+/// so it must not block. It runs before the body is read. The name is stored, so it must not be the
+/// token or contain another secret.
 using NodeCallerFunction = std::function<std::optional<std::string>(const NodeRequestHeaders&)>;
 
 }  // namespace little_raft

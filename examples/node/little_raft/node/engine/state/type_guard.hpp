@@ -5,6 +5,9 @@
 // type. A command does not, because that would cost time and space. Instead this checks a command
 // against each type that may have written it: those of the members, and those that have run in this
 // directory. Nothing is checked while this program reads all of these types whole.
+//
+// --accept-changed-types drops unknown fields and misreads changed ones, so that an int of 100
+// becomes an unsigned of 200. Even then, a command with an unknown alternative cannot be applied.
 #ifndef LITTLE_RAFT_NODE_TYPE_GUARD_HPP
 #define LITTLE_RAFT_NODE_TYPE_GUARD_HPP
 
