@@ -93,7 +93,8 @@ namespace little_raft {
 ///
 /// The arguments of a route are a struct. Its fields come from the segments `{field}` of the path,
 /// from the query, and from a command's body. A result chooses its status by a member
-/// `http_status`, from 200 to 299 or from 400 to 499. For a variant, the held alternative chooses.
+/// `http_status`, from 200 to 299 or from 400 to 499. For a variant, the held alternative chooses,
+/// and the client sees only that alternative.
 template <class M>
 class NodeService {
     using NoArguments = node::detail::web::NoArguments;

@@ -59,9 +59,9 @@ inline constexpr bool node_ignores_hash_order = requires {
 /// - `void open(const std::filesystem::path& directory)`: the directory exists, and may be empty.
 /// - `std::string position() const`: the one stored last; empty if there is none.
 /// - `apply(const Command&, const NodeApplyContext&)`: stores `context.position()` and the effect,
-///   both or neither. It need not sync. Without an adapter, an exception stops this replica.
-///   `on_timer` and `on_node_upgrade`, if the machine has them, do the same. Nothing else may
-///   write.
+///   both or neither. It need not sync. Without an adapter, an exception stops this replica, so
+///   return a command's error as its answer, and still store the position. `on_timer` and
+///   `on_node_upgrade`, if the machine has them, do the same. Nothing else may write.
 /// - `void checkpoint(const std::filesystem::path& directory)`: makes that directory, with files
 ///   from which open() gets the present state. They must not change afterwards. It may instead
 ///   return a NodeCheckpointWork. It must neither use symbolic links nor keep the path. An

@@ -40,7 +40,8 @@ struct Answer {
 /// text stays, and explain_exception() replaces it where people see it.
 inline constexpr std::string_view foreign_exception = "apply threw what is no std::exception";
 
-/// Returns the text to show for the bytes of an Answer that threw.
+/// Returns the text to show for the bytes of an Answer that threw. A prefix such as
+/// "in next_timer: " is kept.
 inline std::string explain_exception(std::string_view bytes) {
     if (!bytes.ends_with(foreign_exception)) return std::string(bytes);
     bytes.remove_suffix(foreign_exception.size());

@@ -38,8 +38,8 @@ struct NodeSubmitOptions {
     /// Above 0, `key` names a client that has one command under way at a time, and this numbers
     /// its commands from 1 on. Only a retry with the client's last number gets the first answer. A
     /// higher number is applied, and a lower one fails with `unknown` and the reason old_sequence.
-    /// After forgotten_client, a client may send its command under a new key only if no earlier
-    /// attempt can have been applied.
+    /// The reason forgotten_client is `unknown` too, so the client may then send its command under
+    /// a new key only if no earlier attempt can have been applied.
     std::uint64_t sequence = 0;
     /// The command is refused unless this replica leads now, and puts the command into the log in
     /// the same term. The reason of that refusal is term_is_over. With a key, the refusal needs a

@@ -27,9 +27,7 @@ class ShapeChange {
     }
 
     /// Describes a field, enumerator or alternative of this part that has another position now.
-    /// These often have equal shapes, so only their names show that they were reordered. To add an
-    /// enumerator before a final one that is never stored, such as `count`, a user renames the
-    /// final one.
+    /// These often have equal shapes, so only their names show that they were reordered.
     static std::optional<std::string> find_moved_name(const Shape& written, std::uint32_t old_place,
                                                       const Shape& reading,
                                                       std::uint32_t new_place) {

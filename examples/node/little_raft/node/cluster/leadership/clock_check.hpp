@@ -112,7 +112,7 @@ class ClockCheck {
 
     /// Whether this replica's clock has been proved wrong. The verdict outlasts the connections to
     /// its witnesses. It ends when the clock steps or agrees with a witness, or when all witnesses
-    /// are removed.
+    /// are removed. A restart forgets it.
     bool judge_own_clock(const auto& is_member, Time now) {
         std::erase_if(witnesses_, std::not_fn(is_member));
         auto agrees = [this](ReplicaId id) { return clock_of(id) && is_near_own(*clock_of(id)); };
