@@ -82,6 +82,15 @@ class Narrator {
             journal_.event({fill("{} abandons the change of members.", id_), "§6"});
     }
 
+    /// Call this instead of tell() if the replica is about to crash.
+    void tell_lost_requests() {
+        for (std::size_t n : writes_)
+            journal_.event(
+                {fill("{} will never tell its client whether x={} was applied.", id_, n), "§8"});
+        for (std::size_t n = 0; n < reads_.size(); ++n)
+            journal_.event({fill("{} will never answer the read.", id_), "§8"});
+    }
+
  private:
     bool is_own(const auto& request) const {
         return request.replica == i_ && request.incarnation == ghost_.incarnation(i_);

@@ -73,6 +73,7 @@ inline Json replica_view(const World& world, std::size_t i) {
          {"vote", disk.voted_for ? Json(kit::detail::replica_of(*disk.voted_for)) : Json()},
          {"x", alive ? Json(simulator.machine(i).x) : Json()},
          {"member", kit::detail::contains(world.members().voters, i)},
+         {"changing", world.member_requests().has(i)},
          {"slow", world.network().slow.test(i)},
          {"timeout", std::chrono::ceil<std::chrono::milliseconds>(timeout).count()},
          {"log", log_view(simulator, i)}});

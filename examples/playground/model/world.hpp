@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <bit>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -10,6 +9,7 @@
 
 #include "action.hpp"
 #include "journal.hpp"
+#include "member_requests.hpp"
 #include "narrator.hpp"
 #include "network.hpp"
 #include "subject.hpp"
@@ -29,6 +29,7 @@ class World {
     const Simulator& simulator() const { return simulator_; }
     const Network& network() const { return network_; }
     const Journal& journal() const { return journal_; }
+    const MemberRequests& member_requests() const { return member_requests_; }
     Position position() const { return journal_.now; }
     Millis now() const { return journal_.now.time; }
     /// The founders, and all that were added since.
@@ -87,8 +88,12 @@ class World {
         // Every sync takes the same time. The step adds 1 to it.
         simulator_.apply({Step::slow_disk, static_cast<std::uint32_t>(i), sync_time - 1});
         Narrator narrator(simulator_, i, journal_);
+        std::uint64_t refusals = simulator_.coverage()[kit::Event::change_refused];
         apply(step, a, b);
         narrator.tell();
+        if (simulator_.coverage()[kit::Event::change_refused] > refusals &&
+            is(i, raft::Role::leader))
+            member_requests_.on_stalled(simulator_.status(i).term, journal_);
         if (simulator_.failure()) journal_.mark_step();
     }
 
@@ -142,7 +147,18 @@ class World {
             land(network_.flights[k]);
             any = true;
         }
+        if (!simulator_.failure() && ask_for_next_change()) any = true;
         return any && !simulator_.failure();
+    }
+
+    bool ask_for_next_change() {
+        auto wanted = member_requests_.advance(simulator_, leader(), journal_);
+        if (!wanted) return false;
+        journal_.event({fill("{} is asked to make {} the members.", kit::detail::id_of(*leader()),
+                             names_of(*wanted)),
+                        "§6"});
+        poll(*leader(), Step::change, *leader(), *wanted);
+        return true;
     }
 
     void land(Flight flight) {
@@ -217,6 +233,7 @@ class World {
             apply(Step::restart, i);
         } else if (what == Do::crash) {
             tell("{} crashes and loses all that is not on its disk.", "Figure 2");
+            Narrator(simulator_, i, journal_).tell_lost_requests();
             apply(Step::crash, i);
         } else if (what == Do::write) {
             poll(i, Step::propose, i);
@@ -243,14 +260,8 @@ class World {
         if (!leader())
             return journal_.event(
                 {"Only a leader can change the members, and there is none.", "§6"});
-        kit::detail::ReplicaSet wanted = members().voters ^ kit::detail::ReplicaSet{1} << i;
-        if (std::popcount(wanted) < int{replicas_min})
-            return journal_.event({"This page keeps at least three members.", "§6"});
         size_ = std::max(size_, i + 1);
-        journal_.event({fill("{} is asked to make {} the members.", kit::detail::id_of(*leader()),
-                             names_of(wanted)),
-                        "§6"});
-        poll(*leader(), Step::change, *leader(), wanted);
+        member_requests_.push(i, !kit::detail::contains(members().voters, i), journal_);
     }
 
     void disturb(Do what, Flight flight) {
@@ -270,6 +281,7 @@ class World {
     Simulator simulator_;
     Network network_;
     Journal journal_;
+    MemberRequests member_requests_;
     std::size_t size_;
     std::uint32_t caption_ = 0;
 };

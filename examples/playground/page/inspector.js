@@ -9,7 +9,7 @@ function inspectReplica(replica, i, offer) {
   const vote = replica.vote === null ? "has not voted" : `voted for ${replica.vote === i ? "itself" : nameOf(replica.vote)}`;
   const state = down ? `${nameOf(i)} is down. Its disk says that it` : nameOf(i);
   return {
-    text: `${state} ${vote} in term ${replica.term}.`,
+    text: `${state} ${vote} in term ${replica.term}.${replica.changing ? " A request to change its membership is open." : ""}`,
     choices: [
       down ? offer("Restart", Do.restart, i) : offer("Crash", Do.crash, i),
       offer("Isolate", Do.isolate, i),
@@ -68,7 +68,7 @@ function drawInspector(view, wanted, paused, offer) {
 /** @param {View} view @param {Offer} offer */
 function drawClients(view, offer) {
   const asked = view.leader === null ? Math.max(0, view.replicas.findIndex(({role}) => role !== "down")) : view.leader;
-  const outsider = view.replicas.findIndex(({role}) => role === "outside");
+  const outsider = view.replicas.findIndex(({role, changing}) => role === "outside" && !changing);
   const newcomer = outsider < 0 ? view.replicas.length : outsider;
   setButtons(byId("clients"), [
     {...offer("Write", Do.write, asked), primary: !view.caption},

@@ -1,15 +1,5 @@
-// Connects the controls, the keyboard and the address to the player.
+// Connects the controls and the keyboard to the player.
 "use strict";
-
-/** @param {string} text @param {string} link */
-function showNotice(text, link = "") {
-  const field = elementOf("link", HTMLInputElement);
-  byId("notice").hidden = text === "";
-  byId("notice").classList.toggle("broken", link === "");
-  setText(byId("notice-text"), text);
-  field.hidden = link === "";
-  field.value = link;
-}
 
 /** @param {Player} player */
 async function share(player) {
@@ -24,23 +14,6 @@ async function share(player) {
   } catch (error) {
     // Without access to the clipboard, the visitor copies the selected text.
   }
-}
-
-/**
- * The address without a link stands for the visitor's own run, to which the browser's Back returns.
- * @param {Player} player
- */
-function connectAddress(player) {
-  let own = player.model.link();
-  const open = () => player.jump(() => {
-    const error = player.model.open(location.hash.slice(1) || own);
-    showNotice(error && `${error} It was not opened.`);
-  });
-  window.onhashchange = ({oldURL}) => {
-    if (new URL(oldURL).hash === "") own = player.model.link();
-    open();
-  };
-  open();
 }
 
 /** @param {Player} player */
@@ -76,18 +49,25 @@ function connectSelection(player) {
   };
 }
 
-/**
- * Keys keep their usual meaning in the controls that have one.
- * @param {KeyboardEvent} event
- */
-function onKey(event) {
-  if (event.ctrlKey || event.metaKey || event.altKey || !(event.target instanceof Element)) return;
-  if (event.target.matches(event.key === " " ? "input, select, button, summary" : "input, select, #logs")) return;
-  const button = new Map([[" ", "play"], ["ArrowLeft", "back"], ["ArrowRight", "forward"]]).get(event.key);
-  if (button) byId(button).click();
-  else if (event.key.toLowerCase() === "s") byId("selection").focus();
-  else return;
-  event.preventDefault();
+/** Keys keep their usual meaning in a control that was reached with the keyboard, but not in one that was clicked. */
+function connectKeys() {
+  let clicked = false;
+  document.onpointerdown = () => { clicked = true; };
+  document.onkeydown = event => {
+    if (event.key === "Tab") clicked = false;
+    if (event.ctrlKey || event.metaKey || event.altKey || !(event.target instanceof Element)) return;
+    if (!clicked && event.target.matches(event.key === " " ? "input, select, button, summary" : "input, select, #logs")) return;
+    const button = new Map([[" ", "play"], ["ArrowLeft", "back"], ["ArrowRight", "forward"]]).get(event.key);
+    if (button) {
+      byId(button).click();
+    } else if (event.key.toLowerCase() === "s") {
+      clicked = false;
+      byId("selection").focus();
+    } else {
+      return;
+    }
+    event.preventDefault();
+  };
 }
 
 window.onerror = message => showNotice(`The page has failed (${message}). Please reload it.`);
@@ -97,9 +77,9 @@ const started = createModel().then(wasm => {
   connectSetup(player);
   connectTime(player);
   connectSelection(player);
-  document.onkeydown = onKey;
-  connectAddress(player);
-  if (location.hash === "" && !player.reducedMotion.matches) player.setPlaying(true);
+  connectKeys();
+  const isNewVisit = connectAddress(player);
+  if (isNewVisit && !player.reducedMotion.matches) player.setPlaying(true);
   return player;
 });
 started.catch(error => showNotice(`The page could not start (${error}).`));

@@ -1,5 +1,15 @@
-// Draws the logs, the events and the invariants.
+// Draws the notice, the logs, the events and the invariants.
 "use strict";
+
+/** @param {string} text @param {string} link */
+function showNotice(text, link = "") {
+  const field = elementOf("link", HTMLInputElement);
+  byId("notice").hidden = text === "";
+  byId("notice").classList.toggle("broken", link === "");
+  setText(byId("notice-text"), text);
+  field.hidden = link === "";
+  field.value = link;
+}
 
 /** @param {Replica["log"]} log @param {number} index */
 function logCell(log, index) {

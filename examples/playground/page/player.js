@@ -12,6 +12,7 @@ class Player {
     this.lastFrame = 0;
     this.request = 0;
     this.reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
+    this.onDraw = () => {};
   }
 
   /** @param {boolean} playing */
@@ -91,6 +92,7 @@ class Player {
     drawLaws(view, this.model.catalog.laws);
     drawGuide(this);
     this.drawControls();
+    this.onDraw();
   }
 
   drawControls() {

@@ -17,6 +17,7 @@ interface Replica {
   vote: number | null;
   x: number | null;
   member: boolean;
+  changing: boolean;  // A request to add or remove it is open.
   slow: boolean;
   timeout: number;  // Until its election timer fires.
   log: { base: number; entries: Entry[] };  // A snapshot replaces all up to the base.

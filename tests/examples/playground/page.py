@@ -28,6 +28,14 @@ class Page:
         call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme},
                                                      {"name": "prefers-reduced-motion", "value": motion}])
         call("Page.enable")
+        call("Page.navigate", url="about:blank")
+        self.navigate("Page.navigate", url=FILE.as_uri() + (link and "#" + link))
+
+    def reload(self) -> None:
+        self.navigate("Page.reload")
+
+    def navigate(self, method: str, **parameters: str) -> None:
+        call = self.browser.call
         script = call("Page.addScriptToEvaluateOnNewDocument", source="""
             var nextFrame = null, frameTime = 0;
             requestAnimationFrame = callback => { nextFrame = callback; };
@@ -40,9 +48,9 @@ class Page:
                     callback(frameTime += 1000 / 60);
                 }
             }""")
-        call("Page.navigate", url="about:blank")
-        call("Page.navigate", url=FILE.as_uri() + (link and "#" + link))
-        wait_until(lambda: self.browser.evaluate("typeof started") == "object", "the page is loaded")
+        self.browser.evaluate("window.isOld = true")
+        call(method, **parameters)
+        wait_until(lambda: self.browser.evaluate("!window.isOld && typeof started") == "object", "the page is loaded")
         call("Page.removeScriptToEvaluateOnNewDocument", **script)
         self.run("started.then(player => { window.player = player; window.model = player.model; })")
 

@@ -3,11 +3,12 @@ import traceback
 
 import test_controls
 import test_links
+import test_requests
 import test_scenarios
 from page import FILE, open_page
 
-TESTS = [test for module in (test_scenarios, test_links, test_controls) for name, test in vars(module).items()
-         if name.startswith("test_")]
+TESTS = [test for module in (test_scenarios, test_links, test_controls, test_requests)
+         for name, test in vars(module).items() if name.startswith("test_")]
 
 passed = 0
 with open_page() as page:

@@ -115,6 +115,29 @@ def test_the_keyboard_reaches_replicas_messages_and_links(page):
     assert column(page.view(), "role")[4] == "down" and focused() == "Restart"
 
 
+def test_the_keys_move_time_after_a_click_on_any_control(page):
+    elect(page)
+    for control in "#clients button", "#actions button", "#forward", "#time", "#share", "#laws summary", "nav label":
+        page.click(control)
+        page.run("player.setPlaying(true)")
+        before = page.run("model.link()")
+        page.press(" ")
+        assert not page.run("player.playing") and page.run("model.link()") == before, control
+        page.press(" ")
+        assert page.run("player.playing"), control
+        expected = page.run("model.forward(); model.link()")
+        page.run(f"model.open('{before}')")
+        page.press("ArrowRight")
+        assert page.run("model.link()") == expected, control
+
+
+def test_space_presses_a_button_that_was_reached_with_tab_after_a_click(page):
+    elect(page)
+    page.button("Write")
+    page.press("Tab", " ")
+    assert "A client asks" in told(page.view()) and page.run("player.playing")
+
+
 def test_reduced_motion_starts_paused_and_messages_do_not_glide(page):
     for motion in "no-preference", "reduce":
         page.load(motion=motion)

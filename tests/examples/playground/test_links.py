@@ -104,6 +104,32 @@ def test_the_back_button_returns_from_a_link_to_the_own_run(page):
     wait_until(lambda: page.run(STATE) == own, "the own run is back")
 
 
+def test_a_reload_keeps_the_current_run(page):
+    page.button("Figure 8")
+    for link in page.run("model.link()"), "":
+        page.load(link)
+        for change in lambda: None, lambda: page.play(900), lambda: page.button("Isolate"), lambda: page.button("Split vote"):
+            change()
+            current = page.run(STATE)
+            page.reload()
+            assert page.run(STATE) == current and page.text("#notice-text") == ""
+
+
+def test_the_address_has_a_link_only_while_the_page_shows_its_state(page):
+    page.button("Figure 8")
+    link, state = page.run("model.link()"), page.run(STATE)
+    page.load(link)
+    page.click("[data-key='replica 1'] .body")
+    assert page.run("location.hash") == "#" + link
+    page.button("Crash")
+    assert page.run("location.hash") == ""
+    changed = page.run(STATE)
+    page.run(f"location.hash = '{link}'")
+    wait_until(lambda: page.run(STATE) == state, "the same link opens again")
+    page.run("history.back()")
+    wait_until(lambda: page.run(STATE) == changed, "the changed run is back")
+
+
 def test_a_copied_link_says_which_moment_it_opens(page):
     page.play(1234)
     page.button("Copy link")
