@@ -6,13 +6,15 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
-from xml.etree import ElementTree
+
+import search_index
+from search_index import FLAG, plain
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 OUT = ROOT / ".build/site"
 STAGE, HTML = OUT / "pages", OUT / "html"
-GUIDE = ROOT / "examples/guide"
+GUIDE, PLAYGROUND = ROOT / "examples/guide", ROOT / "examples/playground"
 PAGES = [page for pattern in ("README.md", ".github/*.md", "examples/**/*.md", "tests/**/*.md")
          for page in sorted(ROOT.glob(pattern))]
 
@@ -21,7 +23,7 @@ TABS = {GUIDE: "Guide", ROOT / "tests/testing": "Test kit", ROOT / "examples/kv"
         ROOT / "examples/node": "Node internals", ROOT / "tests": "Tests"}
 
 # Code comes first, so that a lambda such as `[](int x)` is not taken for a link.
-CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?![a-z]+:)([^)#\s]+)", re.DOTALL)
+CODE_OR_LINK = re.compile(r"```.*?```|`[^`]*`|\]\((?![a-z]+:)([^)#\s]+)([^)\s]*)", re.DOTALL)
 # GitHub accepts a nested list that is indented by two or three spaces, but MkDocs needs four.
 NESTED_ITEM = re.compile(r"(```.*?```)|^ {2,3}(?=- )", re.DOTALL | re.MULTILINE)
 
@@ -29,6 +31,10 @@ NESTED_ITEM = re.compile(r"(```.*?```)|^ {2,3}(?=- )", re.DOTALL | re.MULTILINE)
 def staged(path: Path, prefix: str = "", suffix: str = "") -> Path:
     """Drops the dot of a name such as .github, because MkDocs and GitHub Pages leave out hidden files."""
     return STAGE / prefix / ("/".join(part.lstrip(".") for part in path.relative_to(ROOT).parts) + suffix)
+
+
+def location_of(page: Path) -> str:
+    return str(staged(page).relative_to(STAGE).with_suffix(".html")).replace("README.html", "index.html")
 
 
 def write(file: Path, content: str | bytes) -> Path:
@@ -52,6 +58,13 @@ def stage_source(path: Path) -> Path:
     return write(page, f"---\nhide: [navigation, toc]\n---\n# {path.relative_to(ROOT)}\n\n{body}")
 
 
+def with_buttons(text: str, directory: Path) -> str:
+    """Puts links to the parts that exist only on the site below the title, because a narrow screen does not show the tabs."""
+    buttons = [f'<a class="md-button" href="{os.path.relpath(STAGE / location, directory)}">{label}</a>'
+               for label, location in [("Open the playground", "playground.html"), ("API reference", "reference/index.html")]]
+    return re.sub(r"(?m)^# .*\n", lambda title: f"{title[0]}\n<p>{' '.join(buttons)}</p>\n", text, count=1)
+
+
 def stage_page(page: Path) -> None:
     def relink(match: re.Match[str]) -> str:
         if not match[1]:
@@ -59,6 +72,9 @@ def stage_page(page: Path) -> None:
         target = (page.parent / match[1]).resolve()
         if not target.exists() or not target.is_relative_to(ROOT):
             sys.exit(f"{page.relative_to(ROOT)} links to {match[1]}, which is not in the repository")
+        # In the repository, "the playground" can only lead to the instructions for building it.
+        if target in (PLAYGROUND, PLAYGROUND / "README.md") and match.string[:match.start()].lower().endswith("playground"):
+            return "](" + os.path.relpath(STAGE / "playground.html", staged(page).parent)
         if target in PAGES:
             file = staged(target)
         elif target / "README.md" in PAGES:
@@ -67,15 +83,17 @@ def stage_page(page: Path) -> None:
             file = write(staged(target), target.read_bytes())
         else:
             file = stage_source(target)
-        return "](" + os.path.relpath(file, staged(page).parent)
+        return "](" + os.path.relpath(file, staged(page).parent) + match[2]
 
     text = CODE_OR_LINK.sub(relink, page.read_text())
+    if page.name == "README.md" and page.parent in (ROOT, GUIDE, PLAYGROUND):
+        text = with_buttons(text, staged(page).parent)
     write(staged(page), NESTED_ITEM.sub(lambda match: match[1] or "    ", text))
 
 
 def take_linked(text: str, directory: Path, pages: list[Path]) -> list[Path]:
     """Moves the pages that `text` links to from `pages` to the result, in the order of the links."""
-    targets = dict.fromkeys((directory / link).resolve() for link in CODE_OR_LINK.findall(text) if link)
+    targets = dict.fromkeys((directory / link).resolve() for link, _ in CODE_OR_LINK.findall(text) if link)
     return [pages.pop(pages.index(target)) for target in targets if target in pages]
 
 
@@ -107,23 +125,23 @@ def stage_reference() -> None:
         text = file.read_text().replace("</head>", '<link rel="icon" href="../assets/images/favicon.png"/></head>')
         if 'name="nested-classes"' not in text:  # Doxygen links to this section even if all nested classes are private.
             text = re.sub(r'<a href="#nested-classes">Classes</a>( &#124;)?', "", text)
+        text = text.replace("The guide in <code>examples/guide</code>", '<a href="../examples/guide/index.html">The guide</a>')
         stage_html(file, text, '<div id="projectname">')
 
 
-def adjust_search() -> None:
-    """Removes the source files from the index, where they would bury the manual, and adds the names of the reference."""
-    file = HTML / "search/search_index.json"
-    index = json.loads(file.read_text())
-    index["docs"] = [entry for entry in index["docs"] if not entry["location"].startswith("source/")]
-    for compound in ElementTree.parse(ROOT / ".build/reference/xml/index.xml").getroot():
-        page = HTML / f"reference/{compound.get('refid')}.html"
-        if compound.get("kind") in ("class", "struct", "concept", "namespace") and page.exists():
-            text = page.read_text()  # The XML also has the private members, whose anchors are not on the page.
-            members = [member.findtext("name", "") for member in compound.iter("member")
-                       if member.attrib["refid"].rpartition("_1")[2] in text]
-            index["docs"].append({"location": f"reference/{page.name}", "title": f"API reference: {compound.findtext('name')}",
-                                  "text": ", ".join(dict.fromkeys(members))})
-    file.write_text(json.dumps(index))
+def mark_flags(file: Path) -> None:
+    """Keeps each flag on one line, and gives an anchor to the row that describes it, where it begins the first or second cell."""
+    anchors = set()
+
+    def mark_row(row: re.Match[str]) -> str:
+        flag = next(filter(None, (FLAG.match(plain(cell)) for cell in row[1].split("</td>")[:2])), None)
+        if not flag or flag[0] in anchors:
+            return row[0]
+        anchors.add(flag[0])
+        return f'<tr id="flag{flag[0][1:]}">{row[1]}</tr>'
+
+    text = re.sub(r"(?s)<tr>(.*?)</tr>", mark_row, file.read_text())
+    write(file, re.sub(r"<code>[^<]*</code>", lambda code: FLAG.sub(r'<span class="flag">\g<0></span>', code[0]), text))
 
 
 def main() -> None:
@@ -145,7 +163,9 @@ def main() -> None:
     if result.returncode != 0:
         sys.exit(result.stdout)
     (HTML / "404.html").unlink()  # Its links work only if the site is at the root of its host.
-    adjust_search()
+    for page in PAGES:
+        mark_flags(HTML / location_of(page))
+    search_index.adjust(HTML, ROOT / ".build/reference/xml/index.xml")
     print(f"The site is in {HTML.relative_to(ROOT)}")
 
 

@@ -11,7 +11,8 @@ theme:
 
 plugins:
   - search:
-      separator: '[^\w&]+' # A search for "poll" should also find "Replica::poll()".
+      # A search for "poll" should also find "Replica::poll()". Flags have the hyphen U+2011; see search_index.py.
+      separator: '[^\w&\u2011]+'
 
 markdown_extensions:
   - toc:

@@ -11,10 +11,10 @@ import urllib.request
 from urllib.parse import unquote, urldefrag, urljoin
 
 from browser import Browser
-from build import HTML, OUT, PAGES, STAGE, staged
+from build import HTML, OUT, PAGES, ROOT, location_of
 from harness import beside, scratch_directory, wait_until
 
-SCREENS = {"wide": (1366, 768), "narrow": (390, 844)}
+SCREENS = {"wide": (1280, 800), "narrow": (390, 844)}
 
 
 class Handler(http.server.SimpleHTTPRequestHandler):
@@ -25,10 +25,6 @@ class Handler(http.server.SimpleHTTPRequestHandler):
 # As on GitHub Pages, the site is not at the root of its host.
 server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Handler, directory=OUT))
 SITE = f"http://127.0.0.1:{server.server_port}/{HTML.name}/"
-
-
-def location_of(page):
-    return str(staged(page).relative_to(STAGE).with_suffix(".html")).replace("README.html", "index.html")
 
 
 @functools.cache
@@ -93,18 +89,146 @@ def check_diagrams(browser, screen):
             screenshot(browser, f"{screen}_{location_of(page)}")
 
 
+def type_into(browser, selector, text):
+    browser.evaluate(f"document.querySelector('{selector}').focus(); document.activeElement.select()")
+    browser.call("Input.insertText", text=text)
+    browser.call("Input.dispatchKeyEvent", type="keyUp")
+
+
+def open_search(browser):
+    visit(browser, "index.html")
+    wait_for(browser, "document.querySelector('.md-search-result__meta').textContent === 'Type to start searching'")
+    browser.evaluate("document.querySelector('.md-header label[for=__search]').click()")
+
+
+def search(browser, query):
+    """Returns the address of the best result on each of the first pages."""
+    browser.evaluate("document.querySelector('.md-search-result__list').replaceChildren()")
+    type_into(browser, ".md-search__input", query)
+    return wait_for(browser, """[...document.querySelectorAll('.md-search-result__item')].map(
+        item => [...item.querySelectorAll(':scope > a')].pop().href).join(' ')""").split()
+
+
 def check_search(browser, screen):
+    open_search(browser)
     for query, location in [("ReadIndex", "examples/guide/reads.html"), ("joint consensus", "examples/guide/membership.html"),
                             ("Replica::poll", "reference/classlittle__raft_1_1Replica.html")]:
-        visit(browser, "index.html")
-        wait_for(browser, "document.querySelector('.md-search-result__meta').textContent === 'Type to start searching'")
-        browser.evaluate("document.querySelector('.md-header label[for=__search]').click()")
-        browser.evaluate("document.querySelector('.md-search__input').focus()")
-        browser.call("Input.insertText", text=query)
-        browser.call("Input.dispatchKeyEvent", type="keyUp")
+        search(browser, query)
         # A result that matches only some of the words shows the others in <del>.
         wait_for(browser, f"!!document.querySelector('.md-search-result__link[href^=\"{SITE}{location}\"]:not(:has(del))')")
         screenshot(browser, f"{screen}_search_{query}")
+
+
+def check_search_for_flags(browser, screen):
+    open_search(browser)
+    for flag in "--alone", "--cluster-version-max", "--hold-version":
+        results = search(browser, flag)
+        screenshot(browser, f"{screen}_search_{flag}")
+        expected = {SITE + location_of(page) for page in PAGES if flag in page.read_text()}
+        found = {urldefrag(result).url for result in results}
+        assert found <= expected and len(found) >= min(len(expected), 10), f"{flag} is in {expected}, but is found in {found}"
+    row, = (result for result in results if "/node_reference.html" in result)
+    assert row in search(browser, "hold-version"), "the flag is not found without its dashes"
+    visit(browser, row.removeprefix(SITE))
+    assert flag in browser.text("tr:target")
+    wait_for(browser, """{ const row = document.querySelector(':target'), box = row.getBoundingClientRect();
+        row.contains(document.elementFromPoint(box.x + 5, box.y + 5)) }""")
+    screenshot(browser, f"{screen}_flag")
+
+
+def check_search_has_no_diagram_source():
+    index = json.loads((HTML / "search/search_index.json").read_text())
+    found = {entry["location"] for entry in index["docs"] if re.search(r"flowchart [A-Z]{2}|sequenceDiagram", entry["text"])}
+    assert not found, found
+
+
+def failing_pages(browser, locations, selector, condition):
+    """Shows the element `selector` of each page in the open one, which is much faster than visiting them all."""
+    assert locations
+    answer = browser.call("Runtime.evaluate", awaitPromise=True, returnByValue=True, expression=f"""(async () => {{
+        const failing = [];
+        for (const location of {json.dumps(locations)}) {{
+            const page = new DOMParser().parseFromString(await (await fetch('{SITE}' + location)).text(), 'text/html');
+            page.querySelectorAll('.md-content img, .mermaid').forEach(picture => picture.remove());
+            document.querySelector('{selector}').replaceWith(page.querySelector('{selector}'));
+            if (!({condition})) failing.push(location);
+        }}
+        return failing; }})()""")
+    assert "exceptionDetails" not in answer, answer
+    return answer["result"]["value"]
+
+
+def check_code_and_flags_fit(browser, screen):
+    visit(browser, "examples/guide/header.html")
+    if screen == "wide":
+        browser.evaluate("document.querySelector('pre').scrollIntoView({block: 'center'})")
+        screenshot(browser, "wide_code")
+        assert browser.evaluate("""{
+            const block = `<div class="highlight"><pre><code>${'x'.repeat(100)}</code></pre></div>`;
+            const article = document.querySelector('.md-content article');
+            article.innerHTML = `${block}<ol><li>${block}</li></ol>`;
+            [...article.querySelectorAll('code')].every(code => code.scrollWidth <= code.clientWidth) }"""), "100 columns scroll"
+    failing = failing_pages(browser, [location_of(page) for page in PAGES], ".md-content", r"""
+        [...document.querySelectorAll('.md-content :not(pre) > code')].every(code => {
+            const texts = document.createTreeWalker(code, NodeFilter.SHOW_TEXT), range = new Range();
+            while (texts.nextNode()) {
+                for (const flag of texts.currentNode.data.matchAll(/(?<![\w-])--[a-z][\w-]*/g)) {
+                    range.setStart(texts.currentNode, flag.index);
+                    range.setEnd(texts.currentNode, flag.index + flag[0].length);
+                    if (range.getClientRects().length > 1) return false;
+                }
+            }
+            return true;
+        })""")
+    assert not failing, f"a flag is split across lines in {failing}"
+
+
+def check_tables_fit(browser, screen):
+    visit(browser, "examples/guide/node_reference.html")
+    heading = browser.evaluate("document.querySelector('.md-content th:last-child').textContent")
+    label = browser.evaluate("getComputedStyle(document.querySelector('.md-content td:last-child'), '::before').content")
+    failing = failing_pages(browser, [location_of(page) for page in PAGES], ".md-content", f"""
+        [...document.querySelectorAll('.md-content td')].every(
+            cell => cell.getBoundingClientRect().right <= {SCREENS[screen][0]})""")
+    assert not failing, f"columns are out of sight in {failing}"
+    assert label == (f'"{heading}: "' if screen == "narrow" else "none"), label
+
+
+def check_pages_lead_to_the_playground_and_the_reference(browser, screen):
+    for page in "README.md", "examples/guide/README.md", "examples/playground/README.md":
+        visit(browser, location_of(ROOT / page))
+        links = browser.evaluate("[...document.querySelectorAll('.md-content a')].map(link => link.href)")
+        assert SITE + "playground.html" in links and SITE + "reference/index.html" in links, page
+    failing = failing_pages(browser, [location_of(page) for page in PAGES], ".md-content", """
+        [...document.querySelectorAll('.md-content a')].every(
+            link => !/playground$/i.test(link.textContent) || link.href.endsWith('/playground.html'))""")
+    assert not failing, f"'the playground' does not lead to the running page in {failing}"
+    visit(browser, "reference/index.html")
+    follow(browser, ".contents a", "The guide", "examples/guide/index.html")
+
+
+def check_search_of_the_reference(browser, screen):
+    visit(browser, "reference/index.html")
+    wait_for(browser, "!!document.querySelector('#MSearchField')")
+    for query, pages in [("Replica::poll", ["Replica"]), ("poll", ["Replica", "AnsweringMachine"]),
+                         ("little_raft::Replica::campaign()", ["Replica"]), ("answeringmachine::po", ["AnsweringMachine"])]:
+        type_into(browser, "#MSearchField", query)
+        expected = json.dumps(" ".join(f"classlittle__raft_1_1{page}.html" for page in pages))
+        wait_for(browser, f"""[...frames.MSearchResults.document.querySelectorAll('.SRResult[style*=block] a[target]')].map(
+            link => link.pathname.split('/').pop()).slice(0, 2).join(' ') === {expected}""")
+        screenshot(browser, f"{screen}_reference_search_{query}")
+    type_into(browser, "#MSearchField", "Role::pre_candidate")  # Doxygen lists an enumerator without its enumeration.
+    wait_for(browser, "frames.MSearchResults.document.body?.innerText.includes('pre_candidate')")
+
+
+def check_reference_fits(browser, screen):
+    visit(browser, "reference/classlittle__raft_1_1Node.html")
+    browser.evaluate("document.querySelector('[name=pub-methods]').scrollIntoView()")
+    screenshot(browser, f"{screen}_reference_table")
+    locations = [f"reference/{file.name}" for file in sorted(HTML.glob("reference/*.html"))]
+    failing = failing_pages(browser, locations, ".contents", f"""[...document.querySelectorAll('.contents :is(td, a)')].every(
+        element => element.getBoundingClientRect().right <= {SCREENS[screen][0]})""")
+    assert not failing, f"{len(failing)} pages are too wide, such as {failing[:10]}"
 
 
 def check_reference_and_playground(browser, screen):
@@ -129,9 +253,15 @@ def check_requests(browser):
     assert not errors, errors
 
 
+CHECKS = [check_diagrams, check_search, check_search_for_flags, check_code_and_flags_fit, check_tables_fit,
+          check_reference_and_playground, check_pages_lead_to_the_playground_and_the_reference,
+          check_search_of_the_reference, check_reference_fits]
+
+
 def main():
     beside(server.serve_forever)
     check_links()
+    check_search_has_no_diagram_source()
     failures = 0
     with scratch_directory(), contextlib.closing(Browser("127.0.0.1")) as browser:
         browser.call("Emulation.setFocusEmulationEnabled", enabled=True)
@@ -139,7 +269,7 @@ def main():
         for screen, (width, height) in SCREENS.items():
             browser.call("Emulation.setDeviceMetricsOverride", width=width, height=height, deviceScaleFactor=1,
                          mobile=screen == "narrow")
-            for check in check_diagrams, check_search, check_reference_and_playground:
+            for check in CHECKS:
                 try:
                     check(browser, screen)
                     check_requests(browser)
