@@ -13,6 +13,8 @@
 #include <string>
 #include <thread>
 
+#include "../testing/little_raft_testing/report/replay.hpp"
+
 using namespace little_raft::testing;
 using namespace little_raft::testing::detail;
 

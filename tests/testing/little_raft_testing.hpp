@@ -21,6 +21,7 @@
 #include "little_raft_testing/model/record.hpp"
 #include "little_raft_testing/model/schedule.hpp"
 #include "little_raft_testing/model/subject.hpp"
+#include "little_raft_testing/report/replay.hpp"
 #include "little_raft_testing/report/report.hpp"
 #include "little_raft_testing/report/timeline.hpp"
 #include "little_raft_testing/search/explore.hpp"

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "../invariants/invariants.hpp"
+#include "../model/case.hpp"
 #include "../model/inspect.hpp"
 #include "../model/schedule.hpp"
 #include "../model/subject.hpp"
@@ -34,7 +35,6 @@
 #include "../simulator/simulator.hpp"
 #include "../util/random.hpp"
 #include "../util/threads.hpp"
-#include "swarm.hpp"
 
 namespace little_raft::testing {
 

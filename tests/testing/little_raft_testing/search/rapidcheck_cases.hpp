@@ -17,7 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "swarm.hpp"
+#include "../model/case.hpp"
+#include "../report/clock_probe.hpp"
+#include "../simulator/committed_machine.hpp"
+#include "../simulator/simulator.hpp"
+#include "generator.hpp"
+#include "shrinker.hpp"
 
 namespace little_raft::testing::detail {
 
