@@ -23,18 +23,17 @@
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "../invariants/invariants.hpp"
 #include "../model/case.hpp"
-#include "../model/inspect.hpp"
 #include "../model/schedule.hpp"
 #include "../model/subject.hpp"
-#include "../simulator/fingerprint.hpp"
 #include "../simulator/simulator.hpp"
 #include "../util/random.hpp"
 #include "../util/threads.hpp"
+#include "seen_states.hpp"
+#include "state_prints.hpp"
 
 namespace little_raft::testing {
 
@@ -110,53 +109,6 @@ struct Exploration {
     Case counterexample;
 };
 
-namespace detail {
-
-/// States that were seen: of those that differ only in their messages, the ones with the most.
-class SeenStates {
- public:
-    using Set = std::vector<std::uint32_t>;  // Sorted.
-
-    /// Says whether neither it nor one with more messages was seen.
-    bool insert(std::uint64_t local, const Set& messages) {
-        std::vector<Seen>& all = seen_[local];
-        Seen added{messages, bits_of(messages)};
-        if (std::any_of(all.begin(), all.end(), [&](const Seen& s) { return covers(s, added); }))
-            return false;
-        size_ -= std::erase_if(all, [&](const Seen& s) { return covers(added, s); });
-        all.push_back(std::move(added));
-        ++size_;
-        return true;
-    }
-    /// Whether one with more messages was seen since it was.
-    bool is_covered(std::uint64_t local, const Set& messages) const {
-        const std::vector<Seen>& all = seen_.at(local);
-        return std::none_of(all.begin(), all.end(),
-                            [&](const Seen& s) { return s.messages == messages; });
-    }
-    std::uint64_t size() const { return size_; }
-
- private:
-    struct Seen {
-        Set messages;
-        std::uint64_t bits;  // One for each message: they tell most sets that don't include it.
-    };
-    static bool covers(const Seen& a, const Seen& b) {
-        return (b.bits & ~a.bits) == 0 && std::includes(a.messages.begin(), a.messages.end(),
-                                                        b.messages.begin(), b.messages.end());
-    }
-    static std::uint64_t bits_of(const Set& messages) {
-        std::uint64_t bits = 0;
-        for (std::uint32_t message : messages) bits |= std::uint64_t{1} << (message % 64);
-        return bits;
-    }
-
-    std::unordered_map<std::uint64_t, std::vector<Seen>> seen_;
-    std::uint64_t size_ = 0;
-};
-
-}  // namespace detail
-
 /// Visits every state that a small cluster of the subject's machines can reach.
 template <class S>
 class Explorer {
@@ -204,20 +156,14 @@ class Explorer {
  private:
     using Traits = detail::SubjectTraits<S>;
     using Cluster = Simulator<S>;
-    using Node = detail::SimulatedNode<S>;
+    using Prints = detail::StatePrints<S>;
+    using Print = typename Prints::Print;
     static constexpr std::uint64_t search_max = 300'000;
 
     /// One step of the walk: an op, after another that says when the replica dies in it.
     struct Move {
         ScheduleStep op;
         std::optional<ScheduleStep> crash = std::nullopt;
-    };
-
-    /// A state as it is compared with others.
-    struct Print {
-        std::uint64_t local = 0;  // Of the replicas, and of what is remembered of the past.
-        std::uint64_t all = 0;    // Of the messages too.
-        std::vector<std::uint64_t> messages = {};
     };
 
     /// A state to go on from.
@@ -249,7 +195,7 @@ class Explorer {
             auto start = std::make_unique<Cluster>(explorer_.start_.configuration);
             for (const ScheduleStep& op : explorer_.start_.schedule) start->apply(op);
             links_.push_back({});
-            Print print = explorer_.print_of(*start);
+            Print print = Prints::print_of(*start);
             add({}, {std::move(start), {}, std::move(print)});
             detail::threading::run(threads, [&] { work(tell); });
             result_.maximal = seen_.size();
@@ -321,7 +267,7 @@ class Explorer {
         /// Where a step may lead. Of a failure, the step that led to it is the last.
         std::vector<Successor> expand(const State& state, Exploration& part,
                                       Deliveries& without_effect) const {
-            std::vector<std::uint64_t> receivers = explorer_.receivers_of(*state.cluster);
+            std::vector<std::uint64_t> receivers = Prints::receivers_of(*state.cluster);
             std::vector<Successor> successors;
             std::optional<ScheduleStep> done;
             for (const Move& move : explorer_.moves_of(*state.cluster)) {
@@ -349,7 +295,7 @@ class Explorer {
                 merge(part.coverage, cluster->coverage());
                 part.failure = cluster->failure();
                 if (!part.failure && !explorer_.is_within(*cluster)) continue;
-                Print after = part.failure ? Print{} : explorer_.print_of(*cluster);
+                Print after = part.failure ? Print{} : Prints::print_of(*cluster);
                 bool idle = !part.failure && !move.crash && after.local == state.local;
                 if (idle) {
                     done = move.op;  // It calls no disk.
@@ -522,137 +468,6 @@ class Explorer {
                         peer.internal.sent_commit.value;
         }
         return rank;
-    }
-
-    // ----- Fingerprints
-
-    /// Equal for clusters that differ only in what their replicas are called: the least over all
-    /// ways to call them. Those that are told apart by what they hold need no trying, and where
-    /// members change all are, since a membership names them.
-    Print print_of(const Cluster& cluster) const {
-        std::size_t count = cluster.replicas();
-        std::array<std::pair<std::uint64_t, std::size_t>, Configuration::replicas_max> local;
-        for (std::size_t i = 0; i < count; ++i) local[i] = {local_hash(cluster, i), i};
-        auto end = local.begin() + static_cast<std::ptrdiff_t>(count);
-        std::sort(local.begin(), end);
-        std::optional<Print> least;
-        do {
-            bool sorted = std::is_sorted(
-                local.begin(), end, [](const auto& a, const auto& b) { return a.first < b.first; });
-            if (!sorted) continue;
-            Print print = print_of(cluster, local);
-            if (!least || std::tie(print.local, print.all) < std::tie(least->local, least->all))
-                least = std::move(print);
-        } while (std::next_permutation(local.begin(), end));
-        return *least;
-    }
-
-    template <class Local>
-    Print print_of(const Cluster& cluster, const Local& local) const {
-        using detail::mix;
-        std::array<std::uint8_t, Configuration::replicas_max> rank{};
-        std::vector<std::size_t> order(cluster.replicas());
-        for (std::size_t k = 0; k < order.size(); ++k) {
-            order[k] = local[k].second;
-            rank[order[k]] = static_cast<std::uint8_t>(k);
-        }
-        auto rank_of = [&](ReplicaId id) -> std::uint64_t { return rank[detail::replica_of(id)]; };
-        Print print;
-        print.local = cluster.ghost().fingerprint(order, rank_of);
-        print.local = mix(print.local, cluster.ghost().coverage()[Event::crash]);
-        print.local = mix(print.local, cluster.shared_state().clients.changes());
-        for (std::size_t k = 0; k < order.size(); ++k) {
-            const Node& node = cluster.shared_state().nodes[order[k]];
-            print.local = mix(print.local, local[k].first);
-            if (node.replica)
-                print.local = mix(print.local, relations_of(*node.replica, order, rank_of));
-        }
-        std::uint64_t messages = 0;  // In any order.
-        for (std::size_t k = 0; k < cluster.messages_in_flight(); ++k) {
-            const auto& flying = cluster.shared_state().network.flying()[k];
-            print.messages.push_back(detail::Fingerprint::hash(rank[flying.from], rank[flying.to],
-                                                               flying.message->term, flying.hash));
-            messages += print.messages.back();
-        }
-        print.all = mix(print.local, messages);
-        return print;
-    }
-
-    /// Of each replica, all that decides what it makes of a message, and what it has in flight.
-    std::vector<std::uint64_t> receivers_of(const Cluster& cluster) const {
-        using detail::mix;
-        std::vector<std::uint64_t> hashes(cluster.replicas());
-        for (const auto& flying : cluster.shared_state().network.flying())
-            hashes[flying.from] += detail::Fingerprint::hash(flying.from, flying.to,
-                                                             flying.message->term, flying.hash);
-        for (std::size_t i = 0; i < hashes.size(); ++i) {
-            const Node& node = cluster.shared_state().nodes[i];
-            hashes[i] = mix(mix(hashes[i], i), local_hash(cluster, i));
-            if (node.replica) hashes[i] = mix(hashes[i], detail::Fingerprint::hash(*node.replica));
-        }
-        return hashes;
-    }
-
-    /// Of one replica, what does not speak of others by name.
-    std::uint64_t local_hash(const Cluster& cluster, std::size_t i) const {
-        using detail::mix;
-        const Node& node = cluster.shared_state().nodes[i];
-        const detail::DiskImage& disk = cluster.ghost().disk(i);
-        std::uint64_t h = mix(disk.term.value, disk.log.last_index().value);
-        if constexpr (Traits::members_change) {
-            h = mix(h, i);
-            h = mix(h, node.cluster.wanted ? detail::number_of(*node.cluster.wanted) : 0);
-        }
-        h = mix(h, disk.log.marks.empty() ? disk.log.base_hash : disk.log.marks.back().hash);
-        h = mix(h, disk.voted_for ? (*disk.voted_for == detail::id_of(i) ? 2 : 1) : 0);
-        h = mix(h, node.machine.fingerprint());
-        h = mix(h, node.machine.saved ? node.machine.saved->last_included.index.value : 0);
-        if (!node.replica) return h;
-        const auto& replica = *node.replica;
-        const Status& status = replica.status();
-        h = mix(h, 8 + static_cast<std::uint64_t>(status.role));
-        h = mix(h, status.term.value << 8 |
-                       (status.leader ? (*status.leader == detail::id_of(i) ? 2U : 1U) : 0U));
-        h = mix(h, status.commit_index.value << 32 | status.snapshot.index.value);
-        h = mix(h, detail::Inspect::log(replica).base.index.value);
-        for (const auto& own : detail::Inspect::own(replica))
-            h = mix(h, own.at.index.value << 16 | own.at.term.value);
-        if constexpr (Traits::members_change)
-            h = mix(h, detail::Fingerprint::hash_of_members(replica));
-        return h;
-    }
-
-    /// What it knows of others. A follower keeps no account of them, a candidate only of votes.
-    template <class Replica, class Order, class RankOf>
-    static std::uint64_t relations_of(const Replica& replica, const Order& order, RankOf rank_of) {
-        using detail::mix;
-        const Status& status = replica.status();
-        std::uint64_t h = status.leader ? rank_of(*status.leader) : ~0ULL;
-        if (const auto* incoming = detail::Inspect::incoming(replica))
-            h = mix(h, incoming->last_included.index.value);
-        if (const auto* outgoing = detail::Inspect::outgoing(replica))
-            h = mix(h, outgoing->last_included.index.value);
-        if (status.role == Role::follower) return h;
-        for (std::size_t i : order) {
-            auto found = std::find_if(status.progress.begin(), status.progress.end(),
-                                      [i](const Progress& p) { return p.id == detail::id_of(i); });
-            h = mix(h, found == status.progress.end() ? 0 : 1);
-            if (found == status.progress.end()) continue;
-            const Progress& peer = *found;
-            if (status.role != Role::leader) {
-                h = mix(h, peer.vote_granted ? 1 : 0);
-                continue;
-            }
-            // Only of a chunk it matters that it is overdue.
-            bool overdue = peer.internal.overdue && peer.state == Progress::snapshot;
-            h = mix(h, peer.match_index.value << 32 | peer.next_index.value);
-            h = mix(h, peer.internal.sent_commit.value << 32 | peer.offset << 8 |
-                           static_cast<std::uint64_t>(peer.state) << 4 |
-                           (peer.internal.waiting ? 2U : 0U) | (overdue ? 1U : 0U));
-            for (const auto& [last_index, bytes] : peer.internal.inflight)
-                h = mix(h, last_index.value);
-        }
-        return h;
     }
 
     Bounds bounds_;

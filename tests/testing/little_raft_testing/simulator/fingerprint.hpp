@@ -6,9 +6,10 @@
 // test fingerprint_fields compares it with the header.
 //
 // The search uses two hashes of a replica. The one below decides whether a delivery is known to
-// have no effect. A coarser one, from local_hash() and relations_of() in explore.hpp, tells states
-// apart regardless of the replicas' ids. It leaves out times, reads, and whatever is the same after
-// every poll of the search. A new field that outlasts a poll and affects the protocol needs both.
+// have no effect. A coarser one, from local_hash() and relations_of() in state_prints.hpp, tells
+// states apart regardless of the replicas' ids. It leaves out times, reads, and whatever is the
+// same after every poll of the search. A new field that outlasts a poll and affects the protocol
+// needs both.
 //
 // These fields are hashed below. A time contributes only whether it is set or has expired.
 //   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
