@@ -16,36 +16,6 @@ struct RaftFieldsCodec;
 
 namespace node::detail {
 
-/// Reflection sees through a base class only if that holds the struct's one and only member.
-template <class Base, class T>
-concept OpaqueBaseOf =
-    std::is_base_of_v<Base, T> && !std::is_same_v<Base, T> &&
-    !(std::is_aggregate_v<Base> && count_fields<Base>() == 1 && count_fields<T>() == 1);
-
-template <class T>
-struct AnyOpaqueBase {
-    template <OpaqueBaseOf<T> Base>
-    operator Base() const;
-};
-
-struct Unrelated {};
-
-/// The second test excludes a first member whose constructor accepts any argument.
-template <class T>
-concept HasOpaqueBase = requires {
-    T{AnyOpaqueBase<T>{}};
-}
-&&!requires { T{Unrelated{}}; };
-
-/// Whether T is a struct that with_fields can take apart.
-template <class T>
-constexpr bool is_reflectable() {
-    if constexpr (!std::is_aggregate_v<T> || HasOpaqueBase<T>)
-        return false;
-    else
-        return count_fields<T>() > 0 && count_fields<T>() <= fields_max;
-}
-
 /// Whether codec::put compiles for a type; the cases are in the same order as there. Outer are the
 /// types that contain it, which ends the search in a recursive type.
 template <class... Outer>

@@ -19,10 +19,18 @@ struct AnyField {
     }
 };
 
+/// Only a member that accepts everything, such as a std::any, accepts this.
+struct NoField {};
+
+template <class T, class... Initializers>
+concept TakesInitializers = requires {
+    T{Initializers{}...};
+};
+
 /// An aggregate has as many members as it takes initializers.
 template <class T, class... Fields>
 constexpr std::size_t count_fields() {
-    if constexpr (requires { T{Fields{}..., AnyField{}}; })
+    if constexpr (TakesInitializers<T, Fields..., AnyField>)
         return count_fields<T, Fields..., AnyField>();
     else
         return sizeof...(Fields);
@@ -68,6 +76,56 @@ constexpr auto with_fields(T& value, [[maybe_unused]] Use use) {
     LITTLE_RAFT_FIELDS(23, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w)
     LITTLE_RAFT_FIELDS(24, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x)
 #undef LITTLE_RAFT_FIELDS
+}
+
+/// Reflection sees through a base class only if that holds the struct's one and only member.
+template <class Base, class T>
+concept OpaqueBaseOf =
+    std::is_base_of_v<Base, T> && !std::is_same_v<Base, T> &&
+    !(std::is_aggregate_v<Base> && count_fields<Base>() == 1 && count_fields<T>() == 1);
+
+template <class T>
+struct AnyOpaqueBase {
+    template <OpaqueBaseOf<T> Base>
+    operator Base() const;
+};
+
+/// The second test excludes a first member whose constructor accepts any argument.
+template <class T>
+concept HasOpaqueBase = TakesInitializers<T, AnyOpaqueBase<T>> && !TakesInitializers<T, NoField>;
+
+/// Whether T is a struct that with_fields can take apart.
+template <class T>
+constexpr bool is_reflectable() {
+    if constexpr (!std::is_aggregate_v<T> || HasOpaqueBase<T>)
+        return false;
+    else
+        return count_fields<T>() > 0 && count_fields<T>() <= fields_max;
+}
+
+template <class Base, class T>
+concept IsUnpackedBase =
+    std::is_base_of_v<Base, T> && std::is_aggregate_v<Base> && !std::is_empty_v<Base>;
+
+/// It does not convert to a base class, so brace elision passes it on to the members of that class.
+template <class T>
+struct AnyFieldOf {
+    template <class Member>
+    requires(!IsUnpackedBase<Member, T>) operator Member() const { std::abort(); }
+};
+
+/// Counts the members of an aggregate that accept `Wanted`, including those of its base classes.
+/// The limit keeps a long C array from exhausting the compiler.
+template <class T, class Wanted, class... Before>
+constexpr int count_fields_accepting() {
+    if constexpr (!std::is_aggregate_v<T> || sizeof...(Before) >= 128)
+        return 0;
+    else if constexpr (TakesInitializers<T, Before..., AnyFieldOf<T>>)
+        return count_fields_accepting<T, Wanted, Before..., AnyFieldOf<T>>() +
+               (TakesInitializers<T, Before..., Wanted> &&
+                !TakesInitializers<T, Before..., NoField>);
+    else
+        return 0;
 }
 
 }  // namespace little_raft::node::detail

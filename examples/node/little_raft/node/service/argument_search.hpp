@@ -5,6 +5,7 @@
 
 #include <set>
 
+#include "../codec/reflection.hpp"
 #include "json_reading.hpp"
 
 namespace little_raft::node::detail::web {
@@ -38,19 +39,8 @@ constexpr auto item_types() {
 template <class T, class... Outer>
 constexpr bool holds_caller();
 
-// Unlike commands, the arguments of a read may have base classes, which with_fields() cannot
-// unpack. So the search tries initializers. If one does not convert to a base class, brace elision
-// passes it on to the members of that class.
-template <class Base, class T>
-concept IsUnpackedBase =
-    std::is_base_of_v<Base, T> && std::is_aggregate_v<Base> && !std::is_empty_v<Base>;
-
-template <class T>
-struct AnyMemberOf {
-    template <class Member>
-    requires(!IsUnpackedBase<Member, T>) operator Member() const { std::abort(); }
-};
-
+/// Unlike commands, the arguments of a read may have base classes, which with_fields() cannot
+/// unpack. So the search offers this initializer to each member.
 template <class T, class... Outer>
 struct MemberWithCaller {
     template <class Member>
@@ -62,26 +52,6 @@ struct MemberWithCaller {
 /// Otherwise a JSON member would accept it by way of the to_json of a type with a caller field.
 template <class Json, class... Types>
 void to_json(Json&, MemberWithCaller<Types...>) = delete;
-
-/// Only a member that accepts everything, such as a std::any, accepts this.
-struct NoMember {};
-
-template <class T, class... Initializers>
-concept TakesInitializers = std::is_aggregate_v<T> && requires {
-    T{Initializers{}...};
-};
-
-/// Counts the members of an aggregate that accept `Wanted`. The limit keeps a long C array from
-/// exhausting the compiler.
-template <class T, class Wanted, class... Before>
-constexpr int count_members() {
-    if constexpr (sizeof...(Before) < 128 && TakesInitializers<T, Before..., AnyMemberOf<T>>)
-        return count_members<T, Wanted, Before..., AnyMemberOf<T>>() +
-               (TakesInitializers<T, Before..., Wanted> &&
-                !TakesInitializers<T, Before..., NoMember>);
-    else
-        return 0;
-}
 
 template <class... Outer, class... Items>
 constexpr bool any_holds_caller(TypeList<Items...>) {
@@ -95,7 +65,7 @@ constexpr bool holds_caller() {
     else if constexpr (HasCallerField<T>)
         return true;
     else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>)
-        return count_members<T, MemberWithCaller<T, Outer...>>() > 0;
+        return count_fields_accepting<T, MemberWithCaller<T, Outer...>>() > 0;
     else
         return web::any_holds_caller<T, Outer...>(item_types<T>());
 }
@@ -132,7 +102,7 @@ class ArgumentSearch {
                    "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number "
                    "with LITTLE_RAFT_JSON_NUMBER";
         if constexpr (JsonStruct<T>) {
-            int unlisted = count_members<T, MemberWithCaller<T>>();
+            int unlisted = count_fields_accepting<T, MemberWithCaller<T>>();
             web::for_each_field_type<T>([&]<class Field>(const char*, std::type_identity<Field>) {
                 if (holds_caller<Field, T>()) --unlisted;
                 this->visit<Field>();
