@@ -27,7 +27,8 @@ struct Place {
         strict.is_strict = true;
         return strict;
     }
-    /// A reading at the result throws if it fails.
+    /// Returns this place for the last way to read a value. No other attempt follows, so a mismatch
+    /// throws an exception that explains it.
     Place finally() const {
         Place last = *this;
         last.is_attempt = false;

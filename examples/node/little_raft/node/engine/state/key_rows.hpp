@@ -151,7 +151,10 @@ class KeyRows {
     void set_key(Place place, std::string_view key) {
         std::string& own = rows_.change(place).key;
         // A string that grows in place would double its memory.
-        key.size() <= own.capacity() ? own = key : own = std::string(key);
+        if (key.size() <= own.capacity())
+            own = key;
+        else
+            own = std::string(key);
         insert({hash_of(key), place});
     }
     void insert(Slot added) {
