@@ -180,8 +180,8 @@ class Server {
 
     // ===== What the driver calls =================================================================
 
-    Storage open_storage(std::function<void()> wake) const {
-        return kv::open_storage(storage_options_, std::move(wake));
+    Storage open_storage(std::function<void()> wake, std::function<void()> before_sync) const {
+        return kv::open_storage(storage_options_, std::move(wake), std::move(before_sync));
     }
 
     TransportOptions transport_options(const node::detail::Start& start) {

@@ -68,7 +68,13 @@ struct Leader {
     Status status = status_with_leader(1);
     Time now = Time(1h);
     Ending first, second, third;
-    Administration<ClusterView<Address>, MemberIds> admin{view, ids, status, 10s, 1s, log.logger()};
+    std::vector<std::pair<ReplicaId, Time>> transfers;  ///< The calls of on_transfer.
+    std::optional<ReplicaId> automatic_target;
+    const TransferHooks hooks{
+        .on_transfer = [this](ReplicaId to, Time at) { transfers.emplace_back(to, at); },
+        .current_target = [this](Time) { return automatic_target; }};
+    Administration<ClusterView<Address>, MemberIds> admin{view, ids,          status, 10s,
+                                                          1s,   log.logger(), {},     hooks};
 };
 
 void check_end(const Ending& ending, const std::string& kind, const std::string& text) {
@@ -577,8 +583,6 @@ TEST_CASE("outcomes_of_two_changes_when_the_leader_stops") {
 
 TEST_CASE("transfer_begins_when_the_target_has_answered_with_the_whole_log") {
     Leader leader;
-    int told = 0;
-    leader.admin.transfer.on_transfer = [&](ReplicaId, Time) { ++told; };
     leader.transfer(2, leader.first);
     leader.transfer(3, leader.second);
     CHECK(leader.second.is("try_again", "another transfer"));
@@ -590,7 +594,7 @@ TEST_CASE("transfer_begins_when_the_target_has_answered_with_the_whole_log") {
     leader.respond(2, /*match=*/10);
     CHECK(leader.advance());
     CHECK(leader.view.get_pending_transfer() == ReplicaId{2});
-    CHECK(told == 1);
+    CHECK(leader.transfers.size() == 1);
     CHECK(leader.first.kind == "done");
     CHECK(leader.admin.is_idle());
 }
@@ -638,15 +642,13 @@ TEST_CASE("transfer_at_a_stop_goes_to_the_best_voter") {
 TEST_CASE("transfer_and_change_advance_in_the_same_turn") {
     Leader leader;
     leader.begin_addition();
-    std::pair<ReplicaId, Time> told;
-    leader.admin.transfer.on_transfer = [&](ReplicaId to, Time at) { told = {to, at}; };
     leader.transfer(3, leader.second);
     leader.now += 1ms;
     leader.respond(3);
     leader.respond(4);
     CHECK(leader.advance());
     CHECK(leader.second.kind == "done");
-    CHECK((told == std::pair(ReplicaId{3}, leader.now)));
+    CHECK((leader.transfers == std::vector{std::pair(ReplicaId{3}, leader.now)}));
     CHECK(leader.make_change() == "1 2 3 4");
 }
 
@@ -751,14 +753,13 @@ TEST_CASE("addition_of_a_wildcard_address_is_refused") {
 
 TEST_CASE("transfer_is_not_done_during_an_automatic_one_to_another_replica") {
     Leader leader;
-    leader.admin.transfer.current_target = [](Time) { return ReplicaId{3}; };
+    leader.automatic_target = ReplicaId{3};
     SUBCASE("the leader is to stay") { leader.transfer(1, leader.first); }
     SUBCASE("it is asked for later") { leader.transfer(2, leader.first); }
     SUBCASE("it was asked for earlier") {
-        auto later =
-            std::exchange(leader.admin.transfer.current_target, [](Time) { return std::nullopt; });
+        leader.automatic_target.reset();
         leader.transfer(2, leader.first);
-        leader.admin.transfer.current_target = later;
+        leader.automatic_target = ReplicaId{3};
     }
     leader.now += 1ms;
     leader.respond(2);

@@ -84,8 +84,7 @@ TEST_CASE("joint_membership_needs_both_majorities") {
 }
 
 TEST_CASE("joint_membership_removes_nobody_until_its_successor_is_applied") {
-    Roster<Address> roster;
-    roster.was_member = [](ReplicaId id) { return id.value <= 5; };
+    Roster<Address> roster([](ReplicaId id) { return id.value <= 5; });
     const auto removed = [&] {
         std::string ids;
         for (std::uint64_t id = 1; id <= 6; ++id)

@@ -66,7 +66,9 @@ struct Requesting {
     Ending first, second, third;
     std::vector<PeerMessage> sent;
     std::string receivers;
-    Requests::Administration administration{view, replica.machine, status, 2s, 1s, {}};
+    ReplicaId chosen;  ///< The target of the last transfer.
+    const TransferHooks hooks{.on_transfer = [this](ReplicaId id, Time) { chosen = id; }};
+    Requests::Administration administration{view, replica.machine, status, 2s, 1s, {}, {}, hooks};
     Requests requests{view, replica.machine, status,
                       1s,   administration,  std::bind_front(&Requesting::record, this)};
 };
@@ -172,10 +174,8 @@ TEST_CASE("request_for_a_transfer_to_the_leader_reaches_the_leader") {
     replica.reply(1, {});
     CHECK(replica.first.kind == "done");
     replica.status.leader = ReplicaId{1};
-    ReplicaId chosen;
-    replica.administration.transfer.on_transfer = [&](ReplicaId id, Time) { chosen = id; };
     CHECK(replica.answer_to(Call::transfer, {{1}}) == "done");
-    CHECK(chosen.value == 1);
+    CHECK(replica.chosen.value == 1);
 }
 
 TEST_CASE("request_is_answered_only_from_a_settled_membership") {

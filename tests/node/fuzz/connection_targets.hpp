@@ -74,17 +74,17 @@ inline bool send_hello(std::string hello, bool knows_secret, bool is_established
     roster.settle({three_voters, {part_tests::voter(removed_id)}});
     roster.settle({three_voters});
     bool is_admitted = false, asks_to_join = false;
-    Listener<Address, ScriptedNetwork> listener(
-        first.endpoint, roster,
-        {[&](auto&) { is_admitted = true; }, [](auto&, auto) { return true; }, [](ReplicaId) {}});
+    Listener<Address, ScriptedNetwork>::Hooks hooks{
+        [&](auto&) { is_admitted = true; }, [](auto&, auto) { return true; }, [](ReplicaId) {}};
     if (is_established) {
         first.endpoint.introduction.identity = std::string(identity_size, 'i');
         first.endpoint.introduction.program = {{1, 3, 2}, 2};
-        listener.on_join_request = [&](ReplicaId, const Address&) {
+        hooks.on_join_request = [&](ReplicaId, const Address&) {
             asks_to_join = true;
             return std::string("later");
         };
     }
+    Listener<Address, ScriptedNetwork> listener(first.endpoint, roster, hooks);
     listener.listen();
 
     transport_tests::IncomingDial dial(2);

@@ -254,10 +254,10 @@ TEST_CASE("storage_start_follows_the_log_only_from_the_last_entry_of_the_snapsho
 
 TEST_CASE("disk_storage_tells_its_loop_once_that_a_sync_has_ended") {
     Loop loop;
-    Stored& storage = *loop.storage;
-    loop.set_latency(10ms);
     int syncs_begun = 0;
-    storage.before_sync = [&] { storage.save_vote({7}, ReplicaId{std::uint64_t(++syncs_begun)}); };
+    Stored& storage = loop.open(
+        {}, [&] { loop.storage->save_vote({7}, ReplicaId{std::uint64_t(++syncs_begun)}); });
+    loop.set_latency(10ms);
     for (const int round : {1, 2}) {
         CHECK(!storage.has_ended());
         CHECK(!storage.sync());

@@ -9,10 +9,13 @@ namespace {
 
 using namespace transport_tests;
 
+using JoinHandler = std::function<std::string(ReplicaId, const Address&)>;
+
 /// Replica 1 listens. Replicas 1 to 3 are members, and replica 4 was removed.
 struct Listening : OwnEndpoint {
-    explicit Listening(const std::function<void(TransportOptions<>&)>& change = {})
-        : OwnEndpoint(change) {
+    explicit Listening(const std::function<void(TransportOptions<>&)>& change = {},
+                       JoinHandler its_join_handler = {})
+        : OwnEndpoint(change), join_handler(std::move(its_join_handler)) {
         roster.enter({three_voters});
         roster.settle({three_voters, {voter(4)}});
         roster.settle({three_voters});
@@ -44,6 +47,7 @@ struct Listening : OwnEndpoint {
         calls.push_back(std::to_string(id.value) + " " + std::string(what));
     }
 
+    const JoinHandler join_handler;
     Roster<Address> roster;
     Texts calls;  // Of the hooks.
     Listener<Address, ScriptedNetwork> listener{
@@ -54,7 +58,8 @@ struct Listening : OwnEndpoint {
              note(*session.from, frame);
              return frame != "bad";
          },
-         [this](ReplicaId id) { note(id, listener.find(id) ? "still there" : "gone"); }}};
+         [this](ReplicaId id) { note(id, listener.find(id) ? "still there" : "gone"); },
+         join_handler}};
 };
 
 }  // namespace
@@ -279,13 +284,12 @@ TEST_CASE("listener_tells_a_process_of_its_twin_before_it_hangs_up") {
 }
 
 TEST_CASE("listener_passes_on_only_requests_to_join_that_may_be_granted") {
-    Listening one;
-    one.endpoint.introduction.identity = our_identity;
     int requests = 0;
-    one.listener.on_join_request = [&](ReplicaId id, const Address& address) {
+    Listening one({}, [&](ReplicaId id, const Address& address) {
         ++requests;
         return std::to_string(id.value) + " at " + address.text();
-    };
+    });
+    one.endpoint.introduction.identity = our_identity;
     const auto ask = [](std::uint64_t id, const std::string& secret, const std::string& identity) {
         IncomingDial dial(id, Introduction{.identity = identity});
         dial.said.to = 0;

@@ -17,8 +17,9 @@ using Append = AppendEntries<Proposal, Membership>;
 /// Replicas 1 and 2 are members, and connected.
 class Peers {
  public:
-    Peers() {
-        for (const std::uint64_t id : {1u, 2u}) start(id, id);
+    explicit Peers(Peer::Hooks of_first = {}) {
+        start(1, 1, std::move(of_first));
+        start(2, 2);
         run_for(1s);
     }
     ~Peers() {
@@ -33,7 +34,7 @@ class Peers {
         return *peers_[computer];
     }
 
-    void start(std::uint64_t computer, std::uint64_t id) {
+    void start(std::uint64_t computer, std::uint64_t id, Peer::Hooks hooks = {}) {
         processes_[computer] = std::make_shared<simulation::Process>(
             scheduler_, volume_, wires_, testing::detail::as_size(computer), random_.next());
         in_process_.reset();
@@ -41,7 +42,8 @@ class Peers {
         TransportOptions<> options{.id = {id}, .address = address_of(computer), .queue_max = 1000};
         options.on_event = log.logger().hook;
         options.cluster_version_max = id == 1 ? 3 : 2;
-        peers_[computer] = std::make_unique<Peer>(io_, options);
+        peers_[computer] =
+            std::make_unique<Peer>(io_, options, io_.get_executor(), std::move(hooks));
         peers_[computer]->listen();
         peers_[computer]->set_members({voter(1), voter(2)});
     }
@@ -198,7 +200,8 @@ TEST_CASE("peers_part_when_they_no_longer_fit") {
 }
 
 TEST_CASE("peers_hear_each_part_of_an_introduction") {
-    Peers peers;
+    std::optional<Acknowledgement> acknowledged;
+    Peers peers({.introductions = {.acknowledged_by = [&](ReplicaId) { return acknowledged; }}});
     const auto heard = [&] {
         peers.run_for(50ms);
         const Introduction* said = peers[2].introduction_of({1});
@@ -214,7 +217,7 @@ TEST_CASE("peers_hear_each_part_of_an_introduction") {
     CHECK(heard().program.has_value());
     peers[1].require_cluster_version(2);
     CHECK(heard().version_min == 2);
-    peers[1].acknowledged_by = [](ReplicaId) { return Acknowledgement{{3}, {4}, {4}}; };
+    acknowledged = {{3}, {4}, {4}};
     peers[1].register_lost_disk({2});
     CHECK(heard().you_acknowledged.has_value());
     peers[2].introduce({.question = 6});
@@ -224,9 +227,9 @@ TEST_CASE("peers_hear_each_part_of_an_introduction") {
     CHECK(heard().text() == before.text());
 
     peers.stop(2);
-    peers.start(2, 2);
     bool is_reminded = false;
-    peers[2].on_reminder = [&](const Introduction&) { is_reminded = true; };
+    const auto on_reminder = [&](const Introduction&) { is_reminded = true; };
+    peers.start(2, 2, {.introductions = {.on_reminder = on_reminder}});
     peers.run_for(1s);
     CHECK(is_reminded);
 }
@@ -254,10 +257,9 @@ TEST_CASE("peers_drop_what_exceeds_the_queue") {
 }
 
 TEST_CASE("peers_ask_to_join_only_while_they_are_told_to") {
-    Peers peers;
     int requests = 0;
-    peers[1].take_join_requests(
-        [&](ReplicaId, const Address&) { return std::to_string(++requests); });
+    const auto reply = [&](ReplicaId, const Address&) { return std::to_string(++requests); };
+    Peers peers({.connections = {.on_join_request = reply}});
     peers[2].ask_to_join({address_of(1).text()});
     peers.run_for(10s);
     CHECK(requests >= 10);

@@ -51,8 +51,8 @@ TEST_CASE("roster_lets_only_a_sole_voter_vote_alone") {
 }
 
 TEST_CASE("roster_removes_nobody_by_a_change_that_came_to_nothing") {
-    Roster<Address> roster;
-    roster.was_member = [](ReplicaId) { return true; };
+    bool was_member = true;
+    Roster<Address> roster([&](ReplicaId) { return was_member; });
     SUBCASE("a later membership without it may be overruled") {
         establish(roster, {three_voters, three_voters});
         roster.enter({first_two});
@@ -63,7 +63,7 @@ TEST_CASE("roster_removes_nobody_by_a_change_that_came_to_nothing") {
         roster.enter({three_voters, first_two});
         roster.settle({first_two});
         // That removal is not made up for later.
-        roster.was_member = [](ReplicaId) { return false; };
+        was_member = false;
         establish(roster, {first_two});
     }
     SUBCASE("only the joint membership is applied") {
@@ -91,8 +91,7 @@ TEST_CASE("roster_keeps_a_removal_until_the_replica_is_a_member_again") {
 }
 
 TEST_CASE("roster_knows_former_members_after_a_snapshot") {
-    Roster<Address> roster;
-    roster.was_member = [](ReplicaId id) { return id.value <= 3; };
+    Roster<Address> roster([](ReplicaId id) { return id.value <= 3; });
     roster.enter({first_two});
     CHECK(!roster.is_removed({3}));
     roster.settle({first_two});

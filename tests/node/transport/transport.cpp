@@ -202,12 +202,15 @@ TEST_CASE("transport_keeps_its_own_part_of_the_introduction") {
 }
 
 TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
-    FirstReplica one;
+    std::optional<Acknowledgement> of_second;
+    ScriptedTransport::Hooks hooks;
+    hooks.introductions.acknowledged_by = [&](ReplicaId id) {
+        return id.value == 2 ? of_second : std::nullopt;
+    };
+    FirstReplica one(hooks);
     FarEnd &second = one.outgoing(2), &third = one.outgoing(3);
     for (const std::uint64_t index : {4u, 5u}) {
-        one.transport.acknowledged_by = [index](ReplicaId id) {
-            return id.value == 2 ? std::optional(Acknowledgement{{3}, {index}, {2}}) : std::nullopt;
-        };
+        of_second = {{3}, {index}, {2}};
         one.transport.register_lost_disk({2});
         CHECK(told_on(one, second).you_acknowledged.value().index.value == index);
         CHECK(one.sent_on(third).empty());
@@ -235,15 +238,16 @@ TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
 }
 
 TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
-    FirstReplica one;
     Texts notices;
     int reminders = 0;
-    one.transport.on_placement_notice = [&](ReplicaId id, const auto& notice) {
+    ScriptedTransport::Hooks hooks;
+    hooks.introductions.on_placement_notice = [&](ReplicaId id, const auto& notice) {
         notices.push_back(fmt::format("{}:{}", id.value, notice ? notice->priority : 0));
     };
-    one.transport.on_reminder = [&](const Introduction& said) {
+    hooks.introductions.on_reminder = [&](const Introduction& said) {
         reminders += static_cast<int>(said.you_acknowledged.value().index.value);
     };
+    FirstReplica one(hooks);
     const auto known = [&] {
         return fmt::format("{} {} {} {}", one.transport.introduction_of({2}) != nullptr,
                            one.transport.cluster_version_of({2}), one.transport.priority_of({2}),
@@ -268,10 +272,11 @@ TEST_CASE("transport_knows_what_a_replica_says_only_while_that_is_connected") {
 }
 
 TEST_CASE("transport_hangs_up_on_a_replica_that_turns_out_to_be_of_another_cluster") {
-    FirstReplica one;
-    one.transport.introduce({.identity = our_identity});
     int reminders = 0;
-    one.transport.on_reminder = [&](const Introduction&) { ++reminders; };
+    ScriptedTransport::Hooks hooks;
+    hooks.introductions.on_reminder = [&](const Introduction&) { ++reminders; };
+    FirstReplica one(hooks);
+    one.transport.introduce({.identity = our_identity});
     FarEnd& in = one.incoming(2);
     const Acknowledgement acknowledged{{1}, {5}, {2}};
     in.send(Introduction{.identity = their_identity, .you_acknowledged = acknowledged}.text());
@@ -308,11 +313,12 @@ TEST_CASE("transport_remembers_a_lost_disk_until_that_replica_says_otherwise") {
 }
 
 TEST_CASE("transport_asks_each_address_to_join_on_one_connection") {
-    FirstReplica one;
     Texts replies;
-    one.transport.on_join_reply = [&](const std::string& from, const std::string& reply) {
+    ScriptedTransport::Hooks hooks;
+    hooks.connections.on_join_reply = [&](const std::string& from, const std::string& reply) {
         replies.push_back(from + " " + reply);
     };
+    FirstReplica one(hooks);
     one.transport.introduce({.disk = Introduction::empty});
     CHECK(!one.transport.asks_to_join());
     one.transport.ask_to_join({address_of(7).text(), address_of(8).text()});
@@ -369,8 +375,9 @@ TEST_CASE("transport_may_be_destroyed_while_its_handlers_are_queued") {
 }
 
 TEST_CASE("transport_refuses_a_former_member_that_only_the_machine_remembers") {
-    FirstReplica one;
-    one.transport.set_former_members([](ReplicaId id) { return id.value <= 4; });
+    ScriptedTransport::Hooks hooks;
+    hooks.view.was_member = [](ReplicaId id) { return id.value <= 4; };
+    FirstReplica one(hooks);
     const FarEnd &former = one.incoming(4), &guest = one.incoming(5);
     establish(one, {three_voters});
     CHECK(IncomingDial(4).greet() == refusal_of_removed(4));

@@ -12,9 +12,9 @@ struct Administration {
     /// All that it refers to outlives this.
     Administration(View& view, Machine& machine, const Status& status,
                    std::chrono::milliseconds change_timeout, Duration election_timeout,
-                   const Logger& log, PromotionChecks promotion = {})
-        : members(status.id, view, machine, status, change_timeout, log, std::move(promotion)),
-          transfer(status.id, view, status, election_timeout) {}
+                   const Logger& log, AdditionChecks checks = {}, TransferHooks hooks = {})
+        : members(status.id, view, machine, status, change_timeout, log, std::move(checks)),
+          transfer(status.id, view, status, election_timeout, std::move(hooks)) {}
 
     bool is_idle() const { return members.is_idle() && transfer.is_idle(); }
 

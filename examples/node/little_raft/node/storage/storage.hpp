@@ -55,11 +55,15 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
 
     /// Opens the directory, makes it if there is none, and reads what is there. Throws DiskError if
     /// that fails, or if it is damaged or another replica's. `ended` is called in the storage's
-    /// thread: let it wake the replica's loop.
-    DiskStorage(const StorageOptions& options, std::function<void()> ended)
+    /// thread: let it wake the replica's loop. `before_sync` is called on the loop, before each
+    /// sync begins.
+    DiskStorage(
+        const StorageOptions& options, std::function<void()> ended,
+        std::function<void()> before_sync = [] {})
         : ReplicaFile(options, {.write_soon = [this] { write_replica_file_soon(); },
                                 .fail = [this](const std::string& why) { fail(why); }}),
           ended_(std::move(ended)),
+          before_sync_(std::move(before_sync)),
           cluster_version_of_log_blocks_(options.cluster_version_of_log_blocks) {
         if (this->was_found()) log_size({options.on_event});
         if (this->was_found() && !Disk::exists(directory_ + "/raft.index"))
@@ -302,8 +306,6 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     bool has_ended() const { return busy_ && !works_; }
     /// Whether a sync is under way, on a disk that usually needs less than this.
     bool ends_sync_within(Duration time) { return works_ && figures().usual < time; }
-    /// Called on the loop, before each sync begins.
-    std::function<void()> before_sync = [] {};
     /// For how long the replica has waited for its sync.
     Duration waited() const { return works_ ? Disk::now() - sync_began_ : Duration{}; }
     /// Why the last sync failed. Empty: it did not.
@@ -371,7 +373,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     }
 
     void begin() {
-        before_sync();
+        before_sync_();
         job_ = std::exchange(next_, {});
         if (const auto first = job_.first; first && manages_room_)
             room_.next_snapshot().on_append(*first, *first + job_.entries.size() - 1,
@@ -551,7 +553,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     }
 
     Time opened_ = Disk::now();
-    std::function<void()> ended_;
+    std::function<void()> ended_, before_sync_;
     const std::string& directory_ = this->directory();
     std::uint64_t cluster_version_of_log_blocks_;
     Snapshots snapshots_{directory_, this->lock()};

@@ -6,6 +6,12 @@
 
 namespace little_raft::node::detail {
 
+/// What a ClusterView asks of its Driver, and tells it.
+struct ViewHooks {
+    std::function<bool(ReplicaId)> was_member = [](ReplicaId) { return false; };  ///< See Roster.
+    std::function<void()> on_leader = [] {};  ///< The first value of ClusterView::on_leader.
+};
+
 /// Lets other parts know the members and the leader without access to the Replica. The Replica
 /// reports both here during its polls, and takes the operators' requests from here. The members are
 /// those in force, which may be uncommitted. The view runs on the loop, and does no I/O.
@@ -18,8 +24,11 @@ class ClusterView {
         std::function<bool()> is_refused_as_removed;
     };
 
-    ClusterView(ReplicaId own, Reachability reachability)
-        : own_(own), reachability_(std::move(reachability)) {}
+    ClusterView(ReplicaId own, Reachability reachability, ViewHooks hooks = {})
+        : on_leader(std::move(hooks.on_leader)),
+          roster_(std::move(hooks.was_member)),
+          own_(own),
+          reachability_(std::move(reachability)) {}
 
     // ----- Members -------------------------------------------------------------------------------
 
@@ -28,9 +37,6 @@ class ClusterView {
     const Membership& membership() const { return roster_.membership(); }
     std::uint64_t membership_changes() const { return roster_.changes(); }
     const Member* find_member(ReplicaId id) const { return roster_.find_member(id); }
-    void set_former_members(std::function<bool(ReplicaId)> was_member) {
-        roster_.was_member = std::move(was_member);
-    }
     /// Whether this replica knows of its own removal, from its log or from another replica.
     bool was_removed() const {
         return roster_.removed().contains(own_) || reachability_.is_refused_as_removed();
@@ -59,7 +65,7 @@ class ClusterView {
     /// Asks the replica to transfer the leadership, if it leads.
     void transfer_to(ReplicaId id) { transfer_ = id; }
     /// Called at the end of a poll in which another leader, or none, became known.
-    std::function<void()> on_leader = [] {};
+    std::function<void()> on_leader;
 
     // ----- What the library calls ----------------------------------------------------------------
 

@@ -29,6 +29,26 @@
 
 namespace little_raft::node::detail {
 
+/// What the PeerConnections ask of their Driver, and tell it.
+template <class Message, class Address>
+struct ConnectionHooks {
+    /// The first value of PeerConnections::on_news.
+    std::function<void()> on_news = [] {};
+    /// Sees each message on arrival, with the introduction of the process that has sent it. If it
+    /// returns false, the message is dropped.
+    std::function<bool(const Message&, const Introduction&)> screen = {};
+    /// Called in a poll, when a leader lacks entries that are committed here.
+    std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
+    /// Receives what another replica has passed to send_vitals().
+    std::function<void(ReplicaId from, std::string_view vitals)> on_vitals = [](auto, auto) {};
+    /// Receives the replies to ask_to_join().
+    std::function<void(const std::string& from, const std::string& reply)> on_join_reply =
+        [](const auto&, const auto&) {};
+    /// See Listener::Hooks for these two.
+    std::function<std::string(ReplicaId, const Address&)> on_join_request = {};
+    std::function<void(const Introduction&)> on_other_cluster = [](const Introduction&) {};
+};
+
 /// Carries Raft's messages, and the program's own notes. T is the transition, D the data of a
 /// snapshot. Only the thread that runs `io` may use it.
 template <class T, class D, class Config, class Address, class Network>
@@ -46,24 +66,21 @@ class PeerConnections {
     /// The ways to the PeerInfo.
     struct Introductions {
         std::function<Introduction(ReplicaId to)> make_for;
-        std::function<void(const Inbound&)> take;
+        std::function<void(ReplicaId from, const Introduction&)> take;
     };
-
-    /// Sees each message on arrival, with the introduction of the process that has sent it. If it
-    /// returns false, the message is dropped.
-    using MessageScreen = std::function<bool(const Message&, const Introduction&)>;
 
     /// The roster and the leader belong to a ClusterView, which outlives this.
     PeerConnections(Context& io, TransportOptions<Address> options,
                     typename Network::Executor executor, const Roster<Address>& roster,
                     const std::optional<ReplicaId>& leader, Introductions introductions,
-                    MessageScreen screen)
-        : tls_watcher_(Network::watch_tls(options)),
+                    ConnectionHooks<Message, Address> hooks)
+        : on_news(std::move(hooks.on_news)),
+          tls_watcher_(Network::watch_tls(options)),
           endpoint_{io, std::move(options), std::move(executor)},
           known_roster_(roster),
           known_leader_(leader),
           introductions_(std::move(introductions)),
-          screen_(std::move(screen)) {
+          hooks_(std::move(hooks)) {
         endpoint_.has_leader = [this] { return known_leader_.has_value(); };
     }
     PeerConnections(const PeerConnections&) = delete;
@@ -104,12 +121,10 @@ class PeerConnections {
         const auto found = announced_addresses_.find(id);
         return found == announced_addresses_.end() ? std::nullopt : std::optional(found->second);
     }
-    /// Called in a poll, when a leader lacks entries that are committed here.
-    std::function<void(ReplicaId leader)> on_contradiction = [](ReplicaId) {};
     RaftEventLog& event_log() { return events_; }
 
     /// Called when something has arrived, or a replica has connected: the time for a poll.
-    std::function<void()> on_news = [] {};
+    std::function<void()> on_news;
 
     /// From now on, asks whoever listens at these valid addresses to add this replica, again and
     /// again; see cluster/membership/auto_join.hpp.
@@ -124,21 +139,13 @@ class PeerConnections {
             link = std::make_shared<Link>(
                 endpoint_, ReplicaId{}, Address::parse(at).value(),
                 [this] { return endpoint_.introduction; }, [] {});
-            link->on_complaint = [this, at](const std::string& reply) { on_join_reply(at, reply); };
+            link->on_complaint = [this, at](const std::string& reply) {
+                hooks_.on_join_reply(at, reply);
+            };
             link->dial();
         }
     }
     bool asks_to_join() const { return !join_links_.empty(); }
-    std::function<void(const std::string& from, const std::string& reply)> on_join_reply =
-        [](const auto&, const auto&) {};
-    /// The handler returns the reply.
-    void take_join_requests(std::function<std::string(ReplicaId, const Address&)> handler) {
-        listener_.on_join_request = std::move(handler);
-    }
-    /// See Listener::on_other_cluster.
-    void watch_other_clusters(std::function<void(const Introduction&)> handler) {
-        listener_.on_other_cluster = std::move(handler);
-    }
 
     /// A note is any bytes that you want to tell another replica. It arrives once or not at all,
     /// and never before an earlier one on the same connection.
@@ -163,7 +170,6 @@ class PeerConnections {
         urgency_.on_note();
         link->channel().send([&](std::string& out) { out.append(vitals_magic).append(vitals); });
     }
-    std::function<void(ReplicaId from, std::string_view vitals)> on_vitals = [](auto, auto) {};
 
     /// See Dialer::complaint.
     std::string complaint_about(ReplicaId id) const {
@@ -221,7 +227,7 @@ class PeerConnections {
         tell_all();
     }
     void register_raft_event(const RaftEvent& event) {
-        if (event.name == "commit_contradicted") on_contradiction(*event.peer);
+        if (event.name == "commit_contradicted") hooks_.on_contradiction(*event.peer);
         events_.add(event, Network::now());
     }
 
@@ -361,7 +367,7 @@ class PeerConnections {
 
     /// What a replica says when it connects, or later.
     void hear(const Inbound& inbound) {
-        introductions_.take(inbound);
+        introductions_.take(*inbound.from, inbound.said);
         auto link = links_.find(*inbound.from);
         if (link == links_.end()) return;
         const Introduction& theirs = inbound.said;
@@ -399,7 +405,7 @@ class PeerConnections {
         on_news();
     }
 
-    typename Listener<Address, Network>::Hooks hooks() {
+    typename Listener<Address, Network>::Hooks listener_hooks() {
         return {[this](Inbound& inbound) { on_admitted(inbound); },
                 [this](Inbound& inbound, std::string_view frame) {
                     bool taken = take_message(inbound, frame);
@@ -408,7 +414,8 @@ class PeerConnections {
                 },
                 [this](ReplicaId id) {
                     if (!is_of_interest(id)) forget(id);
-                }};
+                },
+                hooks_.on_join_request, hooks_.on_other_cluster};
     }
 
     /// A guest may have been elected by those who know it. Liveness: it is believed when this
@@ -438,7 +445,7 @@ class PeerConnections {
             return true;
         }
         if (frame.starts_with(vitals_magic)) {
-            on_vitals(*inbound.from, frame.substr(vitals_magic.size()));
+            hooks_.on_vitals(*inbound.from, frame.substr(vitals_magic.size()));
             return true;
         }
         std::optional<Message> message = decode_from(*inbound.from, frame);
@@ -469,7 +476,7 @@ class PeerConnections {
     }
 
     void receive(Message&& message, const Inbound& sender) {
-        if (screen_ && !screen_(message, sender.said)) return;
+        if (hooks_.screen && !hooks_.screen(message, sender.said)) return;
         urgency_.on_receive(message);
         received_.push_back(std::move(message));
     }
@@ -479,8 +486,8 @@ class PeerConnections {
     const Roster<Address>& known_roster_;
     const std::optional<ReplicaId>& known_leader_;
     Introductions introductions_;
-    MessageScreen screen_;
-    Listener<Address, Network> listener_{endpoint_, known_roster_, hooks()};
+    ConnectionHooks<Message, Address> hooks_;
+    Listener<Address, Network> listener_{endpoint_, known_roster_, listener_hooks()};
     typename Network::Timer removal_timer_{endpoint_.executor};
     std::map<ReplicaId, std::shared_ptr<Link>> links_;
     std::map<std::string, std::shared_ptr<Link>> join_links_;

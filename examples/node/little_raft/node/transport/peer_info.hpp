@@ -6,6 +6,19 @@
 
 namespace little_raft::node::detail {
 
+/// What a PeerInfo asks of its Driver, and tells it.
+struct IntroductionHooks {
+    /// What a replica has acknowledged to this process. Each introduction reminds it of that.
+    std::function<std::optional<Acknowledgement>(ReplicaId)> acknowledged_by = [](ReplicaId) {
+        return std::nullopt;
+    };
+    /// Called with each introduction that has `you_acknowledged`, before any later message.
+    std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
+    /// Called with each introduction.
+    std::function<void(ReplicaId, const std::optional<PlacementNotice>&)> on_placement_notice =
+        [](ReplicaId, const auto&) {};
+};
+
 /// Raft's messages say nothing of versions, priorities or lost disks, so the cluster's policies
 /// look them up here. Another replica's announcement lasts only as long as the connection that has
 /// brought it. This class runs on the loop, and does no I/O.
@@ -22,12 +35,13 @@ class PeerInfo {
 
     /// Endpoint, listener and roster outlive this.
     PeerInfo(Endpoint<Address, Network>& endpoint, const Listener<Address, Network>& listener,
-             const Roster<Address>& roster, Senders senders)
+             const Roster<Address>& roster, Senders senders, IntroductionHooks hooks)
         : own_id_(endpoint.options.id),
           own_(endpoint.introduction),
           inbound_(listener),
           members_(roster),
-          senders_(std::move(senders)) {}
+          senders_(std::move(senders)),
+          hooks_(std::move(hooks)) {}
     PeerInfo(const PeerInfo&) = delete;
 
     // ----- This replica --------------------------------------------------------------------------
@@ -64,10 +78,6 @@ class PeerInfo {
     void require_cluster_version(std::uint64_t version) {
         if (std::exchange(own_.version_min, version) != version) on_new_introduction();
     }
-    /// What a replica has acknowledged to this process. Each introduction reminds it of that.
-    std::function<std::optional<Acknowledgement>(ReplicaId)> acknowledged_by = [](ReplicaId) {
-        return std::nullopt;
-    };
 
     // ----- Any replica ---------------------------------------------------------------------------
 
@@ -113,13 +123,6 @@ class PeerInfo {
         return found && found->is_contradicted;
     }
 
-    /// Called with each introduction that has `you_acknowledged`, before any later message.
-    std::function<void(const Introduction&)> on_reminder = [](const Introduction&) {};
-    /// Called with each introduction.
-    std::function<void(ReplicaId, const std::optional<PlacementNotice>&)> on_placement_notice =
-        [](ReplicaId, const auto&) {};
-
- protected:
     // ----- What the connections call -------------------------------------------------------------
 
     /// Returns this replica's introduction, with the fields that depend on the receiver.
@@ -129,14 +132,14 @@ class PeerInfo {
         introduction.takes_acknowledgements = true;
         introduction.takes_vitals = true;
         if (const auto* theirs = introduction_of_peer(id)) introduction.answer = theirs->question;
-        introduction.you_acknowledged = acknowledged_by(id);
+        introduction.you_acknowledged = hooks_.acknowledged_by(id);
         return introduction;
     }
 
     /// Called when a replica connects, and with each later introduction.
-    void take_introduction(const Inbound& inbound) {
-        if (inbound.said.you_acknowledged) on_reminder(inbound.said);
-        on_placement_notice(*inbound.from, inbound.said.placement);
+    void take_introduction(ReplicaId from, const Introduction& said) {
+        if (said.you_acknowledged) hooks_.on_reminder(said);
+        hooks_.on_placement_notice(from, said.placement);
     }
 
  private:
@@ -155,6 +158,7 @@ class PeerInfo {
     const Listener<Address, Network>& inbound_;
     const Roster<Address>& members_;
     Senders senders_;
+    IntroductionHooks hooks_;
 };
 
 }  // namespace little_raft::node::detail

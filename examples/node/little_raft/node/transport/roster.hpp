@@ -14,6 +14,12 @@ namespace little_raft::node::detail {
 template <class Address>
 class Roster {
  public:
+    Roster() = default;
+    /// `was_member` tells whether an applied membership has ever named a replica. Unlike removed(),
+    /// that outlives snapshots.
+    explicit Roster(std::function<bool(ReplicaId)> was_member)
+        : was_member_(std::move(was_member)) {}
+
     /// Those in force, incoming and outgoing, and where they are.
     const std::map<ReplicaId, Address>& members() const { return members_; }
     const Membership& membership() const { return membership_; }
@@ -52,11 +58,9 @@ class Roster {
     bool is_stranger(ReplicaId id) const { return !members_.empty() && !members_.contains(id); }
     const std::set<ReplicaId>& removed() const { return removed_; }
 
-    /// Whether an applied membership has ever named it. Unlike removed(), that outlives snapshots.
-    std::function<bool(ReplicaId)> was_member = [](ReplicaId) { return false; };
     /// Liveness: not while its removal may be overruled, because its vote may be needed then.
     bool is_removed(ReplicaId id) const {
-        return removed_.contains(id) || (is_settled_ && is_stranger(id) && was_member(id));
+        return removed_.contains(id) || (is_settled_ && is_stranger(id) && was_member_(id));
     }
 
     /// This one is in force from now on.
@@ -87,6 +91,7 @@ class Roster {
     }
 
  private:
+    std::function<bool(ReplicaId)> was_member_ = [](ReplicaId) { return false; };
     Membership membership_;                 // In force,
     std::map<ReplicaId, Address> members_;  // ... and who that is.
     std::uint64_t changes_ = 0;

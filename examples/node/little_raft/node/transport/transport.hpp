@@ -10,6 +10,19 @@
 
 namespace little_raft::node {
 
+namespace detail {
+
+/// How a Transport reaches the Driver that owns it. No hook runs before the first poll, or before a
+/// connection has been opened, which happens on the loop.
+template <class Message, class Address>
+struct TransportHooks {
+    ViewHooks view = {};
+    ConnectionHooks<Message, Address> connections = {};
+    IntroductionHooks introductions = {};
+};
+
+}  // namespace detail
+
 /// Satisfies Cluster and LeadershipTransfer, and Reconfigurable if Config is Membership. T is the
 /// transition, D the data of a snapshot. Only the thread that runs `io` may use it.
 template <class T, class D, class Config = Membership, class Address = node::Address,
@@ -23,20 +36,25 @@ class Transport : public detail::ClusterView<Address>,
     using View = detail::ClusterView<Address>;
     using Connections = detail::PeerConnections<T, D, Config, Address, Network>;
     using PeerInfo = detail::PeerInfo<Address, Network>;
+    using Hooks = detail::TransportHooks<typename Connections::Message, Address>;
 
     Transport(typename Network::Context& io, TransportOptions<Address> options)
         : Transport(io, std::move(options), io.get_executor()) {}
     /// All handlers go through the executor, which belongs to `io` and runs one at a time.
     Transport(typename Network::Context& io, TransportOptions<Address> options,
-              typename Network::Executor executor, typename Connections::MessageScreen screen = {})
-        : View(options.id, {[this](ReplicaId id) { return this->is_welcomed_by(id); },
-                            [this] { return this->is_refused_as_removed(); }}),
-          Connections(io, std::move(options), std::move(executor), this->roster_, this->leader_,
-                      {[this](ReplicaId to) { return this->introduction_to(to); },
-                       [this](const auto& inbound) { this->take_introduction(inbound); }},
-                      std::move(screen)),
+              typename Network::Executor executor, Hooks hooks = {})
+        : View(options.id,
+               {[this](ReplicaId id) { return this->is_welcomed_by(id); },
+                [this] { return this->is_refused_as_removed(); }},
+               std::move(hooks.view)),
+          Connections(
+              io, std::move(options), std::move(executor), this->roster_, this->leader_,
+              {[this](ReplicaId to) { return this->introduction_to(to); },
+               [this](ReplicaId from, const auto& said) { this->take_introduction(from, said); }},
+              std::move(hooks.connections)),
           PeerInfo(this->endpoint(), this->listener(), this->roster_,
-                   {[this] { this->tell_all(); }, [this] { this->close_misfits(); }}) {}
+                   {[this] { this->tell_all(); }, [this] { this->close_misfits(); }},
+                   std::move(hooks.introductions)) {}
     /// The connections may call the PeerInfo, which is destroyed before them.
     ~Transport() { this->stop(); }
 

@@ -10,6 +10,18 @@
 
 namespace little_raft::node::detail {
 
+/// How a transfer that an operator asks for fits in with the automatic ones; see Succession.
+struct TransferHooks {
+    /// Called when the replica is told to hand over, or to stay the leader.
+    std::function<void(ReplicaId to, Time now)> on_transfer = [](ReplicaId, Time) {};
+    /// Such a replica would give the leadership back at once. See Outvoted.
+    std::function<bool(ReplicaId)> is_outvoted = [](ReplicaId) { return false; };
+    /// The target of a transfer that this leader has begun, and that may still succeed.
+    std::function<std::optional<ReplicaId>(Time now)> current_target = [](Time) {
+        return std::nullopt;
+    };
+};
+
 /// A leader that hands over takes no writes until the other leads or an election timeout is over.
 /// So it begins only once the other has answered something that was sent after the request, and has
 /// all that was in the log by then. Writes go on meanwhile.
@@ -18,20 +30,11 @@ class LeaderTransfer {
  public:
     /// The ClusterView and the status outlive this. Who does not answer for `patience` is taken for
     /// dead.
-    LeaderTransfer(ReplicaId id, View& view, const Status& status, Duration patience)
-        : id_(id), view_(view), status_(status), patience_(patience) {}
+    LeaderTransfer(ReplicaId id, View& view, const Status& status, Duration patience,
+                   TransferHooks hooks)
+        : id_(id), view_(view), status_(status), patience_(patience), hooks_(std::move(hooks)) {}
 
     bool is_idle() const { return !asked_; }
-
-    /// Called when the replica is told to hand over, or to stay the leader.
-    std::function<void(ReplicaId to, Time now)> on_transfer = [](ReplicaId, Time) {};
-    /// Such a replica would give the leadership back at once. See Outvoted.
-    std::function<bool(ReplicaId)> is_outvoted = [](ReplicaId) { return false; };
-
-    /// The target of a transfer that this leader has begun, and that may still succeed.
-    std::function<std::optional<ReplicaId>(Time now)> current_target = [](Time) {
-        return std::nullopt;
-    };
 
     /// Called on a leader. It is done when the other replica is asked to lead, or at once if the
     /// operator has chosen this leader.
@@ -39,11 +42,11 @@ class LeaderTransfer {
         const Member* member = view_.find_member(to);
         if (!member) return ended({Outcome::refused, "no member has that id"});
         if (member->learner) return ended({Outcome::refused, "that replica is a learner"});
-        if (is_outvoted(to))
+        if (hooks_.is_outvoted(to))
             return ended({Outcome::refused, "that replica has diverged from a majority"});
         if (asked_) return ended({Outcome::try_again, "another transfer is about to begin"});
         if (is_overruled(to, now)) return ended(overruled());
-        if (to == id_) return on_transfer(id_, now), ended({});
+        if (to == id_) return hooks_.on_transfer(id_, now), ended({});
         asked_ = {to, now, status_.last_log_index, std::move(ended)};
     }
 
@@ -62,7 +65,7 @@ class LeaderTransfer {
         bool answers = peer->last_contact > asked_->since;
         if (answers && peer->match_index >= asked_->reached) {
             view_.transfer_to(asked_->to);
-            on_transfer(asked_->to, now);
+            hooks_.on_transfer(asked_->to, now);
             return end({}), true;
         }
         bool late = now >= asked_->since + patience_;
@@ -106,7 +109,7 @@ class LeaderTransfer {
 
     /// The Replica ignores a request during a transfer, and the target may campaign at any time.
     bool is_overruled(ReplicaId to, Time now) const {
-        return current_target(now).value_or(to) != to;
+        return hooks_.current_target(now).value_or(to) != to;
     }
     static Outcome overruled() {
         return {Outcome::try_again, "a transfer to another replica is in progress"};
@@ -127,6 +130,7 @@ class LeaderTransfer {
     View& view_;
     const Status& status_;
     Duration patience_;
+    TransferHooks hooks_;
     std::optional<Asked> asked_;
 };
 

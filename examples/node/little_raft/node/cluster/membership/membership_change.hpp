@@ -9,8 +9,11 @@
 
 namespace little_raft::node::detail {
 
-/// The reasons for which a learner that has caught up is not promoted yet.
-struct PromotionChecks {
+/// The reasons for which a new member is not added yet, or a learner that has caught up is not
+/// promoted yet.
+struct AdditionChecks {
+    /// No new member is added while this returns false.
+    std::function<bool()> may_add = [] { return true; };
     /// The learner's full log could make the cluster refuse commands.
     std::function<bool(ReplicaId)> has_backlog = [](ReplicaId) { return false; };
     /// The learner refuses commands that the present voters would accept.
@@ -27,14 +30,14 @@ class MembershipChange {
     /// The ClusterView, machine and status outlive this. The machine remembers every id that
     /// note_members(membership) has shown it, and tells by was_member(id).
     MembershipChange(ReplicaId id, View& view, Machine& machine, const Status& status,
-                     std::chrono::milliseconds patience, Logger log, PromotionChecks promotion = {})
+                     std::chrono::milliseconds patience, Logger log, AdditionChecks checks = {})
         : id_(id),
           view_(view),
           log_(std::move(log)),
           machine_(machine),
           status_(status),
           patience_(patience),
-          promotion_(std::move(promotion)) {
+          checks_(std::move(checks)) {
         was_member_ = view_.find_member(id_) != nullptr;
         log_members();
         view_.on_change_possible = [this] { return hand_over(); };
@@ -43,9 +46,6 @@ class MembershipChange {
         };
     }
 
-    /// No new member is added while this returns false.
-    std::function<bool()> may_add = [] { return true; };
-
     bool is_idle() const { return !change_; }
     /// Whether the membership in force is applied, and is not joint.
     bool is_settled() const {
@@ -53,7 +53,7 @@ class MembershipChange {
     }
     bool waits_to_add() const {
         if (!change_ || change_->asked) return false;
-        return (change_->step == Change::as_learner || change_->successor) && !may_add();
+        return (change_->step == Change::as_learner || change_->successor) && !checks_.may_add();
     }
 
     /// These two are called on a leader.
@@ -94,7 +94,7 @@ class MembershipChange {
                             "the leader changed; the replica may have been added as a learner, but "
                             "is not a voter"}),
                        false;
-            if (!promotion_.has_backlog(change_->id) && !promotion_.lacks_room(change_->id) &&
+            if (!checks_.has_backlog(change_->id) && !checks_.lacks_room(change_->id) &&
                 has_caught_up(now))
                 return change_->step = Change::as_voter, true;
         }
@@ -138,10 +138,10 @@ class MembershipChange {
     /// Names the voters after the change that are silent or lack committed entries.
     std::string find_obstacle(Time now) const {
         if (change_->step == Change::catching_up) {
-            if (promotion_.has_backlog(change_->id))
+            if (checks_.has_backlog(change_->id))
                 return "; it must apply and save its backlog first";
-            return promotion_.lacks_room(change_->id) ? "; its disk is too full to accept commands"
-                                                      : "";
+            return checks_.lacks_room(change_->id) ? "; its disk is too full to accept commands"
+                                                   : "";
         }
         if (waits_to_add()) return "; the leader must save a snapshot first";
         std::string text = earlier_waits_ ? "; an earlier change is still pending" : "";
@@ -320,7 +320,7 @@ class MembershipChange {
     Machine& machine_;
     const Status& status_;
     std::chrono::milliseconds patience_;
-    PromotionChecks promotion_;
+    AdditionChecks checks_;
     std::string applied_;  // The membership that was applied last, as bytes.
     std::optional<Change> change_;
     std::optional<Change> suspended_;  // An addition that waits while change_ is a removal.
