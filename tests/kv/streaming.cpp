@@ -244,7 +244,7 @@ TEST_CASE("streaming_in_proportion") {  // Labels: slow nightly_only long_with_s
     CHECK(std::stoull(saved_at) < 10'000);
     CHECK(!contains(read_file(cluster.log(0)), "snapshot_begun"));
     restart(snapshot_every("250001"));
-    CHECK(log_says(cluster, 0, "snapshot_begun: snapshot_delta was reached"));
+    CHECK(log_says(cluster, 0, "snapshot_begun: snapshot_delta is reached"));
 }
 
 }  // namespace kv_tests

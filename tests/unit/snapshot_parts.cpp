@@ -93,11 +93,11 @@ TEST_CASE("SnapshotPolicy: a snapshot is due exactly when one of the limits is r
         {10, 500, 25, 800, 100, 10, 200, by_entries},
         {10, 500, 25, 800, 100, 9, 200, ""},
         {10, 500, 200, 800, 100, 10, 801, by_bytes},
-        {10, 500, 0, 0, 50, 4, 250, ""},
-        {10, 500, 0, 0, 50, 5, 1, by_entries},
-        {10, 500, 0, 0, 50, 4, 251, by_bytes},
-        {10, 500, 25, 800, 50, 5, 99, ""},
-        {10, 500, 25, 800, 50, 5, 100, by_entries},
+        {10, 500, 0, 0, 75, 7, 375, ""},
+        {10, 500, 0, 0, 75, 8, 1, by_entries},
+        {10, 500, 0, 0, 75, 7, 376, by_bytes},
+        {10, 500, 25, 800, 75, 8, 149, ""},
+        {10, 500, 25, 800, 75, 8, 150, by_entries},
     };
     for (const Row& row : rows) {
         CAPTURE(&row - rows);
@@ -107,7 +107,13 @@ TEST_CASE("SnapshotPolicy: a snapshot is due exactly when one of the limits is r
         // What an earlier snapshot covers never counts.
         const SnapshotPolicy policy =
             policy_with({.snapshot = row.snapshot, .saved = 1'000'000, .unsaved = row.bytes});
-        const char* why = policy.why_due(row.entries, row.percent, options);
+        lr::Status status = leader_status();
+        status.progress.push_back({.id = {2}});
+        status.id = {row.percent == 100 ? 1U : 2U};
+        REQUIRE(parts::staggered_percent(status) == row.percent);
+        status.last_applied = {row.entries};
+        Machine machine;
+        const char* why = policy.why_begin<true>(machine, status, now, options);
         CHECK(std::string(why ? why : "") == row.reason);
     }
 }

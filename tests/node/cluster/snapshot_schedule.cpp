@@ -118,7 +118,7 @@ TEST_CASE("schedule_staggers_the_count") {
         Scheduled replica(every(500), id, 5);
         replica.facts.size = 1'000'000'000;
         CHECK(replica.next_gaps(3) == Gaps{550 - 50 * id, 500, 500});
-        CHECK(replica.why == "snapshot_delta was reached");
+        CHECK(replica.why == "snapshot_delta is reached");
     }
 }
 
@@ -195,7 +195,7 @@ TEST_CASE("schedule_bounds_the_bytes_of_the_log") {
     first.entry_bytes = third.entry_bytes = 1000;
     CHECK(first.next_gaps(2) == Gaps{101, 101});
     CHECK(third.next_gaps(2) == Gaps{68, 68});
-    CHECK(first.why == "log_bytes_max was reached");
+    CHECK(first.why == "log_bytes_max is reached");
     first.facts.size = 700'000;
     CHECK(first.next_gaps(1) == Gaps{701});
 }

@@ -42,13 +42,13 @@ class SnapshotSchedule {
     /// See set_room() for `worthwhile`.
     template <class Machine>
     explicit SnapshotSchedule(const Options<Machine>& raft, std::uint64_t worthwhile = 0)
-        : entries_max_(raft.snapshot_delta),
-          growth_percent_(raft.snapshot_growth_percent),
-          log_bytes_max_(raft.log_bytes_max),
+        : limits_{.snapshot_delta = raft.snapshot_delta,
+                  .snapshot_growth_percent = raft.snapshot_growth_percent,
+                  .log_bytes_max = raft.log_bytes_max},
           worthwhile_(worthwhile),
           is_incremental_(raft.incremental_snapshots),
           turns_(raft.heartbeat_timeout, raft.election_timeout_range.min) {
-        LITTLE_RAFT_ASSERT(log_bytes_max_ > 0, "the options were checked");
+        LITTLE_RAFT_ASSERT(limits_.log_bytes_max > 0, "the options were checked");
     }
 
     /// The options for the Replica, which then begins no snapshot unless it is asked to.
@@ -63,7 +63,7 @@ class SnapshotSchedule {
 
     /// Safety: no snapshot may be requested while this is false, as the machine's save may be a
     /// stub.
-    bool is_on() const { return entries_max_ > 0; }
+    bool is_on() const { return limits_.snapshot_delta > 0; }
 
     /// Makes a snapshot due as soon as that entry is applied, even while other replicas save.
     void demand(Index index, const char* why) { demands_.emplace(index, why); }
@@ -79,7 +79,7 @@ class SnapshotSchedule {
 
     /// A large state is not saved again and again: the log must outgrow its last snapshot, too.
     std::uint64_t log_limit(const SnapshotFacts& facts) const {
-        return std::max(log_bytes_max_, cost_of_saving(facts));
+        return std::max(limits_.log_bytes_max, cost_of_saving(facts));
     }
 
     /// How many times the log has outgrown its limit.
@@ -128,6 +128,11 @@ class SnapshotSchedule {
     void on_cancelled() { requested_ = {}; }
 
  private:
+    /// As in Options.
+    struct Limits {
+        std::uint64_t snapshot_delta, snapshot_growth_percent, log_bytes_max;
+    };
+
     static constexpr std::uint64_t replay_steps_max = 20'000'000;
     static constexpr std::uint64_t saved_bytes_per_step = 4;
     static constexpr std::uint64_t growth_while_waiting = 3;
@@ -161,10 +166,9 @@ class SnapshotSchedule {
         if (facts.migrations > 0) return "the state machine's version was raised";
         const std::uint64_t percent = little_raft::detail::staggered_percent(status);
         const std::uint64_t bytes = status.log_bytes_since_snapshot * 100 / percent;
-        if (is_count_reached(status, percent))
-            if (growth_percent_ == 0 || bytes * 100 / growth_percent_ >= cost_of_saving(facts))
-                return "snapshot_delta was reached";
-        if (bytes > log_limit(facts)) return "log_bytes_max was reached";
+        if (const char* why = little_raft::detail::why_snapshot_due(
+                is_count_reached(status, percent), bytes, cost_of_saving(facts), limits_))
+            return why;
         if (room_ == RoomLevel::little && bytes >= worthwhile_) return lacks_room;
         const std::uint64_t steps = facts.replay_steps * 100 / percent;
         if (steps > std::max(replay_steps_max, cost_of_saving(facts) / saved_bytes_per_step))
@@ -172,20 +176,21 @@ class SnapshotSchedule {
         return nullptr;
     }
 
-    /// A replica saves at fixed indexes: first at `percent` of entries_max_, and then after each
-    /// entries_max_. So the replicas stay apart, whatever has moved their last snapshots.
+    /// A replica saves at fixed indexes: first at `percent` of snapshot_delta, and then after each
+    /// snapshot_delta. So the replicas stay apart, whatever has moved their last snapshots.
     bool is_count_reached(const Status& status, std::uint64_t percent) const {
+        const std::uint64_t delta = limits_.snapshot_delta;
         const std::uint64_t saved = status.snapshot.index.value;
         const std::uint64_t entries = status.last_applied.value - saved;
-        const std::uint64_t first = entries_max_ - percent_of(entries_max_, 100 - percent);
+        const std::uint64_t first = delta - percent_of(delta, 100 - percent);
         const std::uint64_t distance =
-            saved < first ? first - saved : entries_max_ - (saved - first) % entries_max_;
+            saved < first ? first - saved : delta - (saved - first) % delta;
         if (entries < distance) return false;
         // The default count skips an index that comes early, and so adds no snapshot to those of
         // the other rules. It tolerates a last snapshot that was a round of applying late.
-        const bool is_early = saved > 0 && distance < percent_of(entries_max_, gap_percent_min);
-        const bool is_default = growth_percent_ > 0;
-        return !(is_default && is_early) || entries - distance >= entries_max_;
+        const bool is_early = saved > 0 && distance < percent_of(delta, gap_percent_min);
+        const bool is_default = limits_.snapshot_growth_percent > 0;
+        return !(is_default && is_early) || entries - distance >= delta;
     }
 
     /// Rounds down, and does not overflow.
@@ -205,7 +210,8 @@ class SnapshotSchedule {
         return is_incremental_ ? 0 : facts.size;
     }
 
-    std::uint64_t entries_max_, growth_percent_, log_bytes_max_, worthwhile_;
+    Limits limits_;
+    std::uint64_t worthwhile_;
     bool is_incremental_;
     SnapshotTurns turns_;
     Index requested_;
