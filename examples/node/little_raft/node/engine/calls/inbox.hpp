@@ -31,7 +31,7 @@ class Inbox {
             std::string().swap(call.bytes);
         }
         bytes_ += call.size();
-        const bool was_empty = waiting_.commands.empty() && waiting_.others.empty();
+        const bool was_empty = is_empty();
         if (call.kind == Call::submit && !call.is_shed)
             put_command(call);
         else
@@ -56,12 +56,11 @@ class Inbox {
     /// Empties the inbox on the loop. In the order in which the calls were put, it calls
     /// `on_command(command, bytes)`, as for Proposer::add, and `on_other(call)`.
     void take_each(const auto& on_command, const auto& on_other) {
-        Contents taken = std::exchange(spare_, {});
-        {
-            std::lock_guard lock(mutex_);
-            std::swap(taken, waiting_);
-            bytes_ = awaited_ = 0;
-        }
+        std::unique_lock lock(mutex_);
+        if (is_empty()) return;  // Most turns are for a message or a sync.
+        Contents taken = std::exchange(waiting_, std::exchange(spare_, {}));
+        bytes_ = awaited_ = 0;
+        lock.unlock();
         std::string_view small = taken.small_commands;
         std::size_t next = 0;
         auto take_commands_before = [&](std::size_t end) {
@@ -109,6 +108,8 @@ class Inbox {
         return kind == Call::submit || kind == Call::read || kind == Call::read_local ||
                kind == Call::log_error;
     }
+
+    bool is_empty() const { return waiting_.commands.empty() && waiting_.others.empty(); }
 
     /// Whether the loop should wait for more commands.
     bool lacks_commands() const {
