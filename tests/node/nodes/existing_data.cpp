@@ -81,6 +81,46 @@ TEST_CASE("import_begins_a_cluster_on_disk") {
     check_nested(second, joining(scratch, 2), "oldnew");
 }
 
+TEST_CASE("database_in_a_new_directory_is_refused_and_stays") {
+    Scratch scratch;
+    NodeOptions fresh = without_members(scratch, 2);
+    std::function<void()> begin = [&] { Node<Journal>::recover(fresh); };
+    const auto start = [&] { Node<Journal>{fresh}; };
+    SUBCASE("a founder") {
+        fresh.members = {{fresh.id, fresh.address}};
+        begin = start;
+    }
+    SUBCASE("a replica that joins") {
+        fresh.join = true;
+        begin = start;
+    }
+    SUBCASE("--init") { fresh.init = fresh.join = true; }
+    SUBCASE("--restore") {
+        Node<Journal>(sole_voter(scratch)).backup(fresh.restore = scratch.path + "/backup").get();
+    }
+    SUBCASE("an import") {
+        begin = [&] { Node<Journal>::import_data(fresh, [](Journal&) {}); };
+    }
+    const fs::path state = fs::path(fresh.directory) / "state";
+    for (const char* name : {"table", "index/table"}) {
+        fs::create_directories((state / name).parent_path());
+        std::ofstream(state / name) << "rows";
+        REQUIRE_THROWS_WITH(begin(), doctest::Contains("import_data"));
+        CHECK(fs::file_size(state / name) == 4);
+        CHECK(std::distance(fs::directory_iterator(fresh.directory), {}) == 1);
+        fs::remove(state / name);
+    }
+    fs::remove(state / "index");
+    CHECK_NOTHROW(begin());
+}
+
+TEST_CASE("directory_named_state_does_not_concern_a_machine_in_memory") {
+    Scratch scratch;
+    const NodeOptions founder = sole_voter(scratch);
+    fs::create_directories(founder.directory + "/state/index");
+    CHECK(Node<Rows>(founder).read(&Rows::rows).get().empty());
+}
+
 TEST_CASE("subdirectories_reach_new_replicas_and_backups") {
     Scratch scratch;
     NodeOptions restore = without_members(scratch, 3);

@@ -253,7 +253,9 @@ TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {
     Written written, other;
     NodeOptions fresh = sole_voter(other.scratch);
     fresh.directory = other.scratch.path + "/fresh";
-    fs::create_directory(fresh.directory);
+    NodeOptions init = fresh;
+    init.init = true;
+    Node<Journal>::recover(init);
     fs::copy(other.journal.parent_path(), fresh.directory + "/state");
     {
         Node<Journal> node(fresh);

@@ -192,6 +192,7 @@ std::string import_data(const NodeOptions& given, const Service& service,
     if (has_history<typename Env::Disk>(o.directory))
         throw DiskError("there is already data in " + o.directory +
                         ": an import needs a new directory");
+    refuse_database_in_new_directory<typename Env::Disk>(o, service);
     o.members.clear();
     const auto as_owner = create_files_as_owner<typename Env::Disk>(o.directory);
     return OfflineReplica<Env>(o, service, /*imports=*/true).import_data(fill);
@@ -220,6 +221,7 @@ OfflineResult run_offline(const NodeOptions& given, const Service& service) {
     require(o.recovers(),
             "one of --init, --inspect, --replay, --restore, --alone or --move is required");
     if (o.inspect) return inspect_directory<Disk>(o.directory, service);
+    refuse_database_in_new_directory<Disk>(o, service);
     const auto as_owner = create_files_as_owner<Disk>(o.directory);
     if (o.init) return {initialize<Disk>(o)};
     if (!o.restore.empty()) return {restore_backup<Env>(o, service)};

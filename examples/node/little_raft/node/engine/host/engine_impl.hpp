@@ -151,6 +151,7 @@ LITTLE_RAFT_NODE_INLINE Engine::Engine(const NodeOptions& options, const Service
             std::exit(result.found_damage ? 1 : 0);
         }
         detail::require_init_beyond_loopback(checked(options));
+        detail::refuse_database_in_new_directory(options, service);
         std::optional<LoopExecutor> executor;
         std::unique_lock<std::mutex> no_handlers;
         if (io) no_handlers = executor.emplace(*io, this).exclude_handlers();
