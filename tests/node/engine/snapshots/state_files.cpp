@@ -195,6 +195,21 @@ TEST_CASE("stored_database_stays_if_a_leaders_snapshot_has_commands_of_a_newer_p
     CHECK(two.follower.text() == "a");
 }
 
+TEST_CASE("stored_database_with_commands_of_a_newer_program_is_refused_by_a_recovery") {
+    Databases two;
+    OnDisk& replica = two.leader;
+    replica.service.command_usage = std::make_shared<TypeUsage>(ShapeBuilder::type_of<WideValue>());
+    replica.start_cluster("ab");
+    replica.service.command_usage->add(to_bytes(WideValue{1, 5}));
+    replica->save();
+    replica.launch().files.use_scratch_database();
+    CHECK_NOTHROW(replica->start());
+    replica.service.command_usage =
+        std::make_shared<TypeUsage>(ShapeBuilder::type_of<NarrowValue>());
+    replica.launch().files.use_scratch_database();
+    CHECK_THROWS_AS(replica->start(), Unreadable);
+}
+
 TEST_CASE("stored_database_and_a_state_in_memory_refuse_each_others_snapshots") {
     Databases two;
     std::string text;

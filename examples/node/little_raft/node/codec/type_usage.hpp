@@ -12,6 +12,10 @@ namespace little_raft::node::detail {
 /// Snapshots carry the record, so that TypeGuard can refuse an earlier program that lacks a used
 /// part. Uses only grow until clear(). The thread that runs `apply` adds its commands. The loop
 /// adds the commands that a replay skips, and saves and merges records.
+///
+/// A checkpoint that is saved during a replay may have commands that its record does not have yet,
+/// and version 0.2.0 saved no record. Only the log can show those commands. If a recovery does not
+/// find them there, they stay unchecked, but their effects remain in the database.
 class TypeUsage {
  public:
     /// The use of one part of a shape. Use and Record are stored formats.
