@@ -371,6 +371,28 @@ TEST_CASE("first_start_warns_of_a_command_line_that_can_found_a_second_cluster")
     CHECK(contains(log.lines.at(1), "if all the listed replicas are wiped"));
 }
 
+TEST_CASE("bootstrap_begins_no_cluster_at_an_address_that_another_cluster_dials") {
+    Newcomer founder({voter(1)});
+    founder.turn();
+    founder.bootstrap.on_other_cluster();
+    for (int round = 0; round < 10; ++round) CHECK(!founder.hear({}));
+    founder.bootstrap.on_other_cluster();
+    CHECK(founder.around.saves == 0);
+    CHECK(founder.around.log.count("is not participating") == 1);
+}
+
+TEST_CASE("bootstrap_ignores_another_cluster_once_it_has_a_mark_or_if_it_joins") {
+    Newcomer founder({voter(1)}), successor(std::vector<Member>{});
+    for (int round = 0; round < 10 && !founder.around.saved; ++round) founder.hear({});
+    REQUIRE(founder.around.saved);
+    for (Newcomer* replica : {&founder, &successor}) {
+        replica->bootstrap.on_other_cluster();
+        for (int round = 0; round < 10; ++round) replica->hear({});
+        CHECK(replica->turn());
+        CHECK(replica->around.log.count("is not participating") == 0);
+    }
+}
+
 TEST_CASE("bootstrap_mark_of_another_cluster") {
     for (const auto& members : {only_one, both}) {
         const BootstrapMark first = begin_cluster(members), after_wipe = begin_cluster(members);

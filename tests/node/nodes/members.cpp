@@ -74,3 +74,26 @@ TEST_CASE("placement_of_real_nodes") {
 }
 
 }  // namespace
+
+TEST_CASE("new_cluster_does_not_begin_at_the_address_of_a_running_clusters_member") {
+    Scratch scratch;
+    std::optional<Node<Length>> old(std::in_place, sole_voter(scratch));
+    {
+        const Node<Length> learner(joining(scratch, 2));
+        old->add({{2}, own_address(2), true}).get();
+    }
+    NodeOptions first = options(scratch, 3, 0), second = options(scratch, 4, 0);
+    first.members = second.members = {{{3}, own_address(2)}, {{4}, own_address(4)}};
+    std::atomic<bool> stays_out = false;
+    first.on_event = [&](const node::Event& event) {
+        if (event.text.find("has a member at this address") != event.text.npos) stays_out = true;
+    };
+    std::optional<Node<Length>> founder(std::in_place, first);
+    // The second founder starts later, so that the outcome does not depend on when `old` dials.
+    CHECK(eventually([&] { return stays_out.load(); }));
+    Node<Length> other(second);
+    REQUIRE(error_of(other.submit("a", {.timeout = 4s})) == NodeError::not_done);
+
+    old.reset();
+    CHECK(founder.emplace(first).submit("ab").get() == 2);
+}

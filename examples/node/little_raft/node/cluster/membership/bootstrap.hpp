@@ -7,6 +7,7 @@
 //     started with the members of a new cluster
 //         another replica has a log                       it takes no part: its disk was lost, or
 //                                                         the cluster began without it
+//         a cluster dials its address for another id      it writes no mark: that cluster goes on
 //         all others say twice that they have none        it writes a mark to its disk
 //         it has a mark, and so have all others           it adds the identity that these yield
 //         all marks have that identity                    the cluster begins
@@ -89,6 +90,18 @@ class Bootstrap {
         return takes_part_;
     }
     bool takes_part() const { return takes_part_; }
+
+    /// Called when a running cluster dials this address for another id. An initial member would
+    /// begin a second cluster there, whereas one that joins may be the successor of that replica.
+    void on_other_cluster() {
+        if (bootstrap_.empty() || has_log_ || saved_mark_ || program_.is_new) return;
+        if (std::exchange(is_address_taken_, true)) return;
+        log_.critical(
+            "this replica is not participating: it would create a new cluster, but an existing "
+            "cluster with the same name has a member at this address. To join that cluster, stop "
+            "this replica, empty its directory, and start it with --join or --auto-join. To create "
+            "a new cluster instead, stop all old replicas, and then restart this one");
+    }
 
     /// It was started as an initial member, but a cluster runs that does not count on it.
     bool is_left_out() const { return is_left_out_; }
@@ -279,6 +292,7 @@ class Bootstrap {
     }
 
     void ask_again_or_mark(const std::vector<Peer>& peers) {
+        if (is_address_taken_) return;
         if (!std::exchange(asked_twice_, true))
             ++question_;
         else
@@ -357,6 +371,8 @@ class Bootstrap {
     const Status& status_;
 
     bool takes_part_ = false, has_log_ = false, is_lost_ = false, is_left_out_ = false;
+    // It stays set until the replica is started again.
+    bool is_address_taken_ = false;
     Time listens_until_ = {};  // Before that, nobody that was not heard is taken for absent.
     // Others repeat the number of the last question that they have heard. Random, since a process
     // before this one may have asked, too.
