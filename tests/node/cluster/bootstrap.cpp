@@ -381,6 +381,17 @@ TEST_CASE("bootstrap_begins_no_cluster_at_an_address_that_another_cluster_dials"
     CHECK(founder.around.log.count("is not participating") == 1);
 }
 
+TEST_CASE("bootstrap_gives_no_second_advice_when_its_successor_is_dialed") {
+    for (const bool votes : {false, true}) {
+        Newcomer wiped;
+        Introduction witness{.disk = Introduction::log, .next_id = 4};
+        witness.you_vote = votes;
+        CHECK(!wiped.hear({{2, witness}}));
+        wiped.bootstrap.on_other_cluster();
+        CHECK(wiped.around.log.count("is not participating") == 1);
+    }
+}
+
 TEST_CASE("bootstrap_ignores_another_cluster_once_it_has_a_mark_or_if_it_joins") {
     Newcomer founder({voter(1)}), successor(std::vector<Member>{});
     for (int round = 0; round < 10 && !founder.around.saved; ++round) founder.hear({});

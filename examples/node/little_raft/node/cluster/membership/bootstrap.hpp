@@ -95,7 +95,7 @@ class Bootstrap {
     /// begin a second cluster there, whereas one that joins may be the successor of that replica.
     void on_other_cluster() {
         if (bootstrap_.empty() || has_log_ || saved_mark_ || program_.is_new) return;
-        if (std::exchange(is_address_taken_, true)) return;
+        if (is_lost_ || is_left_out_ || std::exchange(is_address_taken_, true)) return;
         log_.critical(
             "this replica is not participating: it would create a new cluster, but an existing "
             "cluster with the same name has a member at this address. To join that cluster, stop "
