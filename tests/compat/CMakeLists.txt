@@ -77,7 +77,7 @@ add_executable(compat_header EXCLUDE_FROM_ALL upgrades/header.cpp upgrades/heade
 target_compile_definitions(compat_header PRIVATE START_SERVER=start_present)
 target_link_libraries(compat_header PRIVATE little_raft_test_settings released_server)
 foreach(target IN ITEMS released_server compat_header)
-    target_include_directories(${target} PRIVATE "${released}/examples") # For encoding.hpp.
+    target_compile_definitions(${target} PRIVATE "ENCODING=\"${released}/examples/encoding.hpp\"")
 endforeach()
 little_raft_add_test(upgrade.header upgrade upgrades/header.cpp DEPENDS compat_header COMMAND compat_header)
 

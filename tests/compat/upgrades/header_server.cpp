@@ -1,10 +1,10 @@
 // The server of header.cpp. It is compiled once with each release's header, and START_SERVER names
-// the function that it defines. Both use the last release's encoding.hpp, as a user who has copied
-// that file would, so messages must need no new field or type.
+// the function that it defines. Both use the last release's ENCODING add-on, as a user who has
+// copied it would, so messages must need no new field or type.
 #include "header_server.hpp"
 
 #include "../programs/holds.hpp"
-#include "encoding.hpp"
+#include ENCODING
 
 void fields(auto& bytes, Add& add) { bytes(add.id, add.amount); }
 
