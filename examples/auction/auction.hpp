@@ -3,8 +3,9 @@
 
 #include <cstdlib>
 #include <iostream>
-#include <little_raft_exactly_once.hpp>
-#include <little_raft_file_storage.hpp>
+
+#include "little_raft_exactly_once.hpp"
+#include "little_raft_file_storage.hpp"
 
 namespace lr = little_raft;
 
