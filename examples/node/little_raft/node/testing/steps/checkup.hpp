@@ -119,10 +119,19 @@ class Checkup {
         return succeeds([&](const auto& on_end) { clients_.read(at, timeout, on_end); });
     }
 
+    /// The simulation stalls jobs now and then, even after the faults have ended.
+    Duration time_stalled(std::optional<ReplicaId> id) const {
+        for (const Computer* member : members_)
+            if (member->id == id && member->run()) return member->run()->process->time_off_loop;
+        return {};
+    }
+
     void check_calm_service() {
         constexpr const char* law = "a healthy cluster refuses nothing";
         world_.add_to_story("the health check begins");
         const Term term = raft().term;
+        const std::optional<ReplicaId> leader = raft().leader;
+        const Duration stalled_before = time_stalled(leader);
         for (Computer* member : members_) {
             member->warnings.clear();
             member->volume.was_limited = false;  // An earlier full disk excuses nothing now.
@@ -135,7 +144,11 @@ class Checkup {
         require(succeeds([&](const auto& on_end) { clients_.snapshot(at, timeout, on_end); }), law,
                 at);
         cluster_.run_for(3s);  // Longer than a probe waits for any work.
-        if (!world_.setup.priorities.empty() && raft().term != term) return;
+        // A leader hands over by design if a stalled job keeps its machine busy for this long.
+        const Duration stall_max =
+            world_.setup.election_timeout * int{little_raft::detail::constants::timeouts_per_offer};
+        const bool has_stalled = time_stalled(leader) - stalled_before > stall_max;
+        if (raft().term != term && (has_stalled || !world_.setup.priorities.empty())) return;
         require(raft().term == term, "a healthy leader stays in office", at);
         std::string symptom = find_symptom();
         // A replica rightly warns of members that are missing, and of strangers.
