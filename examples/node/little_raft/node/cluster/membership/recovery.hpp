@@ -64,7 +64,8 @@ auto open_backup(const std::string& file, const std::string& directory, const Lo
     }
 }
 
-/// As begin_anew. `write(identity, draft)` writes the state, and finishes the draft.
+/// Makes this replica the only member of a new cluster. `write(identity, draft)` writes the state
+/// with that identity in it, and finishes the draft.
 ///
 /// Safety: the new identity keeps the replicas of the old cluster away. The snapshot is of a later
 /// term than the log, so it replaces the log as a whole, as one from a leader would. Until it is
@@ -108,13 +109,6 @@ auto copy_snapshot(DiskStorage<T, Membership, Disk>& storage, const Membership& 
     return draft;
 }
 
-/// Reads a backup that is to be restored to this directory, and that fits in memory.
-template <class Disk = PosixDisk>
-Snapshot<SharedBytes, Membership> read_backup(const std::string& file,
-                                              const std::string& directory) {
-    return detail::read_whole(detail::open_backup<Disk>(file, directory));
-}
-
 /// Gives the machine all that is stored, whether it was committed or not. One that streams its
 /// snapshots has `load_stored(open_snapshot)`.
 template <class T, class Disk>
@@ -141,17 +135,6 @@ History replay(DiskStorage<T, Membership, Disk>& storage, auto& machine) {
         });
     history.last.term = std::max(history.last.term, stored.term);
     return history;
-}
-
-/// Makes this replica the only member of a new cluster. `save(identity)` returns the bytes of the
-/// state, with that identity in it.
-template <class T, class Disk>
-void begin_anew(DiskStorage<T, Membership, Disk>& storage, ReplicaId id, LogPosition last,
-                const auto& save) {
-    detail::force_new_cluster(storage, id, last, [&](const std::string& identity, auto& draft) {
-        draft.write(0, SharedBytes(save(identity)));
-        draft.finish();
-    });
 }
 
 /// Lines for the operator who has made a new cluster of the replica `id`.
