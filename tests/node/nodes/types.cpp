@@ -1,5 +1,6 @@
 // Users' types: which changes are refused, where and when; large and third-party ones.
 #include <array>
+#include <boost/circular_buffer.hpp>
 #include <boost/container/flat_map.hpp>
 #include <boost/container/small_vector.hpp>
 #include <fstream>
@@ -119,6 +120,28 @@ TEST_CASE("types_private_container_with_own_clear") {
     CHECK(is_found_as_private_base<std::vector<std::pair<int, int>>>());
     CHECK(is_found_as_private_base<std::unordered_map<int, Deposit>>());
     CHECK(!is_found_as_private_base<boost::container::flat_map<int, int>>());
+}
+
+template <class Base>
+struct Derived : Base {};
+template <class Base>
+struct WithCounter : Base {
+    int counter = 0;
+};
+
+template <class T>
+bool is_saved_in_full() {
+    return node::detail::size_of_known_container<T>() == sizeof(T);
+}
+
+TEST_CASE("types_container_that_may_have_other_state") {
+    using Ring = boost::circular_buffer<int>;
+    CHECK(is_saved_in_full<Ring>());
+    CHECK(is_saved_in_full<Derived<Ring>>());
+    CHECK(is_saved_in_full<Derived<boost::container::flat_map<int, int>>>());
+    CHECK(!is_saved_in_full<WithCounter<Ring>>());
+    CHECK(!is_saved_in_full<WithCounter<boost::container::flat_map<int, int>>>());
+    CHECK(!is_saved_in_full<WithOwnClear<Ring>>());
 }
 
 TEST_CASE("types_name_at_another_position") {

@@ -1,5 +1,5 @@
-// The codec saves only a container's items, so members that a derived class adds would be lost.
-// This file refuses such a class at compile time, because it is larger than its standard base.
+// The codec saves only a container's items, so any other state of its class would be lost. This
+// file refuses, at compile time, every container that is not known to have no such state.
 #ifndef LITTLE_RAFT_NODE_CONTAINER_CHECK_HPP
 #define LITTLE_RAFT_NODE_CONTAINER_CHECK_HPP
 
@@ -12,6 +12,19 @@
 #include <unordered_map>
 #include <unordered_set>
 #include <vector>
+
+#include "names.hpp"
+
+namespace little_raft {
+
+/// Specialize it as true, also partially, for a container whose elements are its whole state, so
+/// that inserting them at its end in their order restores it. The standard containers and those of
+/// Boost.Container and Boost.CircularBuffer need no such declaration. A container with any other
+/// state, such as a counter or a second order, needs a NodeCodec instead.
+template <class T>
+inline constexpr bool node_holds_only_elements = false;
+
+}  // namespace little_raft
 
 namespace little_raft::node::detail {
 
@@ -76,15 +89,43 @@ constexpr std::size_t size_of_standard_container() {
         return found;
 }
 
+/// The names stand in for the templates, whose headers the node does not need.
+template <class T>
+constexpr bool is_known_container() {
+    constexpr std::string_view name = type_name<T>();
+    return node_holds_only_elements<T> || name.starts_with("std::") ||
+           name.starts_with("boost::container::") || name.starts_with("boost::circular_buffer<");
+}
+
+/// The size of the known container that T is or derives from, or else 0.
+template <class T>
+constexpr std::size_t size_of_known_container() {
+    if constexpr (is_known_container<T>()) {
+        return sizeof(T);
+    } else if constexpr (size_of_standard_container<T>() != 0) {
+        return size_of_standard_container<T>();
+    } else if constexpr (requires { detail::owner_of(&T::clear); }) {
+        using Owner = typename decltype(detail::owner_of(&T::clear))::type;
+        return is_known_container<Owner>() ? sizeof(Owner) : 0;
+    } else {
+        return 0;
+    }
+}
+
 template <class T>
 constexpr void require_plain_container() {
-    constexpr std::size_t base = size_of_standard_container<T>();
+    constexpr std::size_t base = size_of_known_container<T>();
+    constexpr bool is_own_item = std::is_same_v<typename T::value_type, T>;
     static_assert(base == 0 || base == sizeof(T),
-                  "little_raft: this type adds members to a standard container, and they would not "
-                  "be saved. Make the container a member, or give the type encode and decode");
-    static_assert(base != 0 || !std::is_same_v<typename T::value_type, T>,
+                  "little_raft: this type adds members to a container, and they would not be "
+                  "saved. Make the container a member, or give the type encode and decode");
+    static_assert(base != 0 || !is_own_item,
                   "little_raft: this type is its own value_type, as a JSON value is. Give it a "
                   "NodeCodec");
+    static_assert(base != 0 || is_own_item,
+                  "little_raft: only the elements of this container would be saved. If they are "
+                  "its whole state, specialize little_raft::node_holds_only_elements as true for "
+                  "it. Otherwise give it a NodeCodec");
 }
 
 }  // namespace little_raft::node::detail

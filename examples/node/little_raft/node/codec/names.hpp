@@ -15,7 +15,7 @@ namespace little_raft::node::detail {
 
 /// Returns the name of T as g++ and clang++ print it, without RTTI.
 template <class T>
-auto type_name() {
+constexpr auto type_name() {
     const std::string_view signature = __PRETTY_FUNCTION__;
     const std::size_t begin = signature.find("T = ") + 4;
     return signature.substr(begin, signature.size() - begin - 1);
