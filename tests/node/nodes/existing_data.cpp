@@ -114,6 +114,38 @@ TEST_CASE("database_in_a_new_directory_is_refused_and_stays") {
     CHECK_NOTHROW(begin());
 }
 
+TEST_CASE("database_that_is_placed_before_the_first_start_is_refused_and_stays") {
+    Scratch scratch;
+    const NodeOptions start = without_members(scratch, 2);
+    NodeOptions creation = start;
+    SUBCASE("after --init") {
+        creation.init = true;
+        creation.members = {{start.id, start.address}};
+        Node<Journal>::recover(creation);
+        Node<Journal>::recover(creation);
+    }
+    SUBCASE("after --restore") {
+        creation.restore = scratch.path + "/backup";
+        Node<Journal>(sole_voter(scratch)).backup(creation.restore).get();
+        Node<Journal>::recover(creation);
+    }
+    SUBCASE("after an import") {
+        Node<Journal>::import_data(creation, [](Journal&) {});
+    }
+    const fs::path table = fs::path(start.directory) / "state/table";
+    fs::create_directories(table.parent_path());
+    std::ofstream(table) << "rows";
+    REQUIRE_THROWS_WITH(Node<Journal>{start}, doctest::Contains("import_data"));
+    CHECK(fs::file_size(table) == 4);
+
+    fs::remove(table);
+    Node<Journal>(start).submit("own").get();
+    NodeOptions replay = start;
+    replay.replay = true;
+    Node<Journal>::recover(replay);
+    CHECK(Node<Journal>(start).read(&Journal::words).get() == "own");
+}
+
 TEST_CASE("directory_named_state_does_not_concern_a_machine_in_memory") {
     Scratch scratch;
     const NodeOptions founder = sole_voter(scratch);

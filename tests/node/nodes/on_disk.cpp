@@ -253,9 +253,12 @@ TEST_CASE("on_disk_foreign_or_damaged_files_are_refused") {
     Written written, other;
     NodeOptions fresh = sole_voter(other.scratch);
     fresh.directory = other.scratch.path + "/fresh";
-    NodeOptions init = fresh;
-    init.init = true;
-    Node<Journal>::recover(init);
+    NodeOptions waits = fresh;  // It runs, but gets no log.
+    waits.members.clear();
+    waits.join = true;
+    waits.address = own_address(1);
+    Node<Journal>{waits};
+    fs::remove_all(fresh.directory + "/state");
     fs::copy(other.journal.parent_path(), fresh.directory + "/state");
     {
         Node<Journal> node(fresh);

@@ -56,6 +56,8 @@ struct Origin {
     /// The identity of the cluster from which a recovery has taken the data. See OldClusterWatch.
     std::string former_identity = {};
     std::optional<Outvoted> outvoted = {};
+    /// --init, a restore or an import has created the directory, and no replica has run on it yet.
+    bool awaits_first_start = false;
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
     static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";

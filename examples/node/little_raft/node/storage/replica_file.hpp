@@ -176,6 +176,7 @@ class ReplicaFile {
         if (options.hold_version >= origin_.node_version)
             origin_.hold_version = options.hold_version;
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = not_drawn;
+        origin_.awaits_first_start = options.is_offline && (!found_ || found_->awaits_first_start);
         if (!found_ || to_bytes(*found_) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
         writer_.on_durable(origin_);
     }

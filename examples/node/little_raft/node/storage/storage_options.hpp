@@ -22,6 +22,7 @@ struct StorageOptions {
     std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
     /// It replaces the stored hold, unless the application version is already above it.
     std::uint64_t hold_version = 0;
+    bool is_offline = false;  ///< An operator's action opens the directory, and no replica runs.
 };
 
 }  // namespace little_raft::node
