@@ -470,7 +470,7 @@ TEST_CASE("offline_gap_and_skip_hold_for_one_recovery_only") {
         REQUIRE(contains(site.run(options), "a new cluster"));
         CHECK(site.state() == expected);
         const std::uint64_t skipped = site.open().load().last_included.index.value - last - 1;
-        CHECK((gap ? skipped == *gap : skipped >= default_index_gap(0s)));
+        CHECK((gap ? skipped == *gap : skipped >= default_index_gap({last}, 0s)));
     }
 }
 

@@ -1,7 +1,6 @@
 // What --restore and --alone skip, refuse and advise.
 #include <fstream>
 
-#include "little_raft/node/engine/state/index_gap.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {
@@ -42,16 +41,6 @@ struct BackedUp {
 bool has(const std::string& text, const char* part) { return text.find(part) != text.npos; }
 
 }  // namespace
-
-TEST_CASE("recovery_gap_grows_with_the_age") {
-    using node::detail::default_index_gap;
-    CHECK(default_index_gap(-1h) == 10'000'000);
-    CHECK(default_index_gap(24h) == 18'640'000);
-    CHECK(default_index_gap(24h * 365 * 50) == 1'000'000'000);
-    CHECK_THROWS_WITH(node::detail::skip_ahead({{1}, {8'500'000'000'000}}, 1'000'000'000'000),
-                      doctest::Contains("overflow"));
-    CHECK(has(node::detail::describe_first_number({{1}, {9'007'199'254}}, 0), "2^53"));
-}
 
 TEST_CASE("recovery_skips_indexes_and_terms") {
     BackedUp old;

@@ -6,10 +6,16 @@
 using namespace part_tests;
 
 TEST_CASE("index_gap_grows_with_the_age_of_the_data_within_bounds") {
-    CHECK(default_index_gap(-1h) == 10'000'000);
-    CHECK(default_index_gap(0s) == 10'000'000);
-    CHECK(default_index_gap(1h) == 10'360'000);
-    CHECK(default_index_gap(24h * 365) == 1'000'000'000);
+    CHECK(default_index_gap({}, -1h) == 10'000'000);
+    CHECK(default_index_gap({}, 0s) == 10'000'000);
+    CHECK(default_index_gap({}, 1h) == 10'360'000);
+    CHECK(default_index_gap({}, 24h * 365 * 50) == 1'000'000'000);
+}
+
+TEST_CASE("index_gap_covers_what_a_busy_cluster_wrote_since_its_last_backup") {
+    constexpr std::uint64_t entries_per_day = 86'400'000;
+    CHECK(default_index_gap({entries_per_day}, 24h) > entries_per_day);
+    CHECK(default_index_gap({365 * entries_per_day}, 24h) == 1'000'000'000);
 }
 
 TEST_CASE("index_gap_skips_terms_and_indexes_while_the_numbers_fit") {

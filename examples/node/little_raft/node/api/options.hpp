@@ -95,7 +95,7 @@ struct NodeOptions {
     std::uint64_t log_bytes_max = std::uint64_t{64} << 20;
 
     /// How many log indexes and terms the new cluster of `restore` or `alone` skips, so that it
-    /// repeats no command number of the old cluster. Empty: estimated from the age of the data.
+    /// repeats no command number of the old cluster. Empty: estimated from the data.
     std::optional<std::uint64_t> index_gap = {};
 
     /// Set by NodeTestCluster.

@@ -61,7 +61,7 @@ These commands work on the data directory of a stopped replica, then exit:
                               start a new cluster from a backup
   --alone                     force a new cluster from this replica; writes may be lost
   --index-gap N               with --restore or --alone: how many log indexes and terms the new
-                              cluster skips (default: based on the age of the data)
+                              cluster skips (default: estimated from the data)
   --skip NAME...              with --alone or --replay: leave out a command, timer or upgrade hook
   --move ID=HOST:PORT...      give members new addresses
 )";

@@ -65,7 +65,8 @@ class OfflineReplica {
     /// ahead, because clients may have seen the indexes of entries that are now lost.
     std::string begin_cluster(const History& old) {
         const ReplicaId id = options_.id;
-        const std::uint64_t gap = options_.index_gap.value_or(default_index_gap(age_of_data()));
+        const std::uint64_t gap =
+            options_.index_gap.value_or(default_index_gap(old.last.index, age_of_data()));
         const LogPosition last = skip_ahead(old.last, gap);
         save_first_snapshot(last);
         return fmt::format(

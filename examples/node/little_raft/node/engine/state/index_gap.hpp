@@ -14,12 +14,14 @@ namespace little_raft::node::detail {
 /// JavaScript holds numbers up to 2^53 exactly, which allows for 9 billion entries in all.
 inline constexpr std::uint64_t exact_number_max = std::uint64_t{1} << 53;
 
-/// Ten million entries, and 100 for each second of the data's age, up to a billion.
-inline std::uint64_t default_index_gap(std::chrono::system_clock::duration age) {
-    constexpr std::int64_t gap_min = 10'000'000, gap_max = 1'000'000'000;
+/// The gap includes the `last` index, so that it covers any steady load for as long again as the
+/// cluster had run. The term for the data's age makes a second recovery from the same data skip
+/// further than the first. The maximum leaves room for several recoveries below exact_number_max.
+inline std::uint64_t default_index_gap(Index last, std::chrono::system_clock::duration age) {
+    constexpr std::uint64_t gap_min = 10'000'000, gap_max = 1'000'000'000;
     constexpr std::chrono::milliseconds time_per_entry{10};
-    return static_cast<std::uint64_t>(
-        std::clamp<std::int64_t>(gap_min + age / time_per_entry, gap_min, gap_max));
+    const auto for_age = static_cast<std::uint64_t>(std::max(age, age.zero()) / time_per_entry);
+    return std::min(gap_min + last.value + for_age, gap_max);
 }
 
 /// Throws DiskError if command numbers would soon not fit 63 bits.
