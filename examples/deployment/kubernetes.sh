@@ -68,8 +68,18 @@ set_aside() { # NUMBER
 
 # The procedures
 
+# Creates the claim that the StatefulSet would create for its first pod, and fails if that claim exists. No manifest contains
+# the claim, because `kubectl delete -f` would then delete the data.
+create_first_volume() (
+    set -e
+    spec=$(kubectl create --dry-run=client -f locks.yaml -o jsonpath='{.spec.volumeClaimTemplates[0].spec}')
+    kubectl create -f - <<<'{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-locks-0"},
+                             "spec": '"$spec}"
+)
+
 create_cluster() (
     set -e
+    create_first_volume
     kubectl create -f locks-init.yaml
     kubectl wait job/locks-init --timeout=10m --for=condition=Complete
     kubectl delete job/locks-init
@@ -183,7 +193,7 @@ recover_from() ( # NUMBER ID OTHER_NUMBER...
 
 # Makes a new cluster from locks-backup.tar. Name all volumes that exist, including 0. Their data is moved aside only after
 # --restore has accepted the backup. If the function is interrupted before the pods start, repeat it.
-# If the claim data-locks-0 is gone, first create it from locks-init.yaml, without the Job.
+# If the claim data-locks-0 is gone, first run create_first_volume.
 restore_backup() ( # NUMBER...
     set -e
     (($# >= 1)) || fail "usage: restore_backup NUMBER..."

@@ -1,10 +1,5 @@
-# Creates the Raft cluster on the volume of the first pod. Use this file once, and keep it apart from the manifests that
-# you apply regularly. Never pass it to `kubectl delete`, which would delete that volume.
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata: {name: data-locks-0}
-spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
----
+# Creates the Raft cluster on the volume of the first pod. create_cluster of kubernetes.sh runs this Job once, so keep it
+# apart from the manifests that you apply regularly.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: locks-init}

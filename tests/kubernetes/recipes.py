@@ -234,6 +234,18 @@ def test_older_stateful_set(site):
     assert site.shell("pod_count") == "3"
 
 
+def test_deleted_manifests(site):
+    claims = site.claims()
+    specs = [claim["spec"] for claim in site.plane.objects("persistentvolumeclaims").values()]
+    assert specs == [specs[0]] * 3
+    site.shell("kubectl delete --ignore-not-found -f locks-init.yaml -f locks.yaml")
+    wait_until(lambda: not site.uids("pods"), "the pods are gone")
+    assert "already exists" in site.refuses("create_cluster")
+    assert site.claims() == claims
+    site.shell("kubectl apply -f locks.yaml && grow_to 3")
+    site.check(voters=3)
+
+
 def test_recovery(site):
     assert "Stop all replicas first" in site.refuses("inspect 2")
     assert site.kubelet.replicas[2].insist("list").split()[-1] == site.words[-1]
