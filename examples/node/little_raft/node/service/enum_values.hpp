@@ -87,9 +87,8 @@ bool lacks_enumerator([[maybe_unused]] T value) {
 /// Continues a sentence about a value for which lacks_enumerator() holds.
 template <class T>
 std::string why_no_enumerator(T value) {
-    return fmt::format(
-        "is not an enumerator of {}{}", short_name(type_name<T>()),
-        web::is_examined(value) ? "" : " that has a JSON name or lies between -128 and 255");
+    return fmt::format("is not an enumerator of {}{}", short_name(type_name<T>()),
+                       web::is_examined(value) ? "" : " that this service accepts");
 }
 
 /// Checks the enums that a user's from_json hides from read_json. It allows a field's default
