@@ -27,6 +27,7 @@ function connectAddress(player) {
     const link = location.hash.slice(1), kept = withStorage(storage => storage.getItem(entry));
     player.jump(() => {
       const error = model.open(link || kept || beginning);
+      if (error && link && kept) model.open(kept);
       showNotice(error && (link ? `${error} It was not opened.` : "This version of the page cannot restore your earlier run."));
       opened = model.link();
     });
@@ -36,7 +37,8 @@ function connectAddress(player) {
   player.onDraw = () => {
     if (location.hash && model.link() !== opened) history.replaceState(entry, "", location.href.split("#")[0]);
   };
-  window.onpagehide = save;
+  // A browser may discard a hidden tab without any further event.
+  window.onpagehide = document.onvisibilitychange = save;
   window.onpopstate = () => {
     save();
     open();

@@ -59,7 +59,7 @@ function connectKeys() {
     if (!clicked && event.target.matches(event.key === " " ? "input, select, button, summary" : "input, select, #logs")) return;
     const button = new Map([[" ", "play"], ["ArrowLeft", "back"], ["ArrowRight", "forward"]]).get(event.key);
     if (button) {
-      byId(button).click();
+      if (!event.repeat || button !== "play") byId(button).click();
     } else if (event.key.toLowerCase() === "s") {
       clicked = false;
       byId("selection").focus();

@@ -138,6 +138,20 @@ def test_space_presses_a_button_that_was_reached_with_tab_after_a_click(page):
     assert "A client asks" in told(page.view()) and page.run("player.playing")
 
 
+def test_the_list_keeps_its_keys_if_it_was_reached_with_s_after_a_click(page):
+    elect(page)
+    page.button("Write")
+    before = page.run("model.link()")
+    page.press("s", "ArrowRight")
+    assert page.run("model.link()") == before
+
+
+def test_holding_space_pauses_once(page):
+    for repeats in False, True, True, True:
+        page.browser.call("Input.dispatchKeyEvent", type="keyDown", key=" ", text=" ", autoRepeat=repeats)
+        assert not page.run("player.playing")
+
+
 def test_reduced_motion_starts_paused_and_messages_do_not_glide(page):
     for motion in "no-preference", "reduce":
         page.load(motion=motion)

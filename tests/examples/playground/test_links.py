@@ -115,6 +115,24 @@ def test_a_reload_keeps_the_current_run(page):
             assert page.run(STATE) == current and page.text("#notice-text") == ""
 
 
+def test_a_reload_keeps_the_run_after_a_damaged_link(page):
+    page.button("Figure 8")
+    own = page.run(STATE)
+    page.run("location.hash = '1-0'")
+    wait_until(lambda: "damaged" in page.text("#notice-text"), "the link is refused")
+    page.reload()
+    assert page.run(STATE) == own and "damaged" in page.text("#notice-text")
+
+
+def test_a_hidden_tab_keeps_its_run_if_the_browser_discards_it(page):
+    page.button("Figure 8")
+    own = page.run(STATE)
+    # A discarded tab gets no further events, so it cannot store anything after it was hidden.
+    page.run("document.dispatchEvent(new Event('visibilitychange')); Storage.prototype.setItem = () => {}")
+    page.reload()
+    assert page.run(STATE) == own
+
+
 def test_the_address_has_a_link_only_while_the_page_shows_its_state(page):
     page.button("Figure 8")
     link, state = page.run("model.link()"), page.run(STATE)

@@ -48,6 +48,14 @@ def test_removals_wait_for_each_other(page):
     assert "remove S4 waits" in waiting[0] and "is open" in waiting[1] and "remove S4 is complete" in told(page.view())
 
 
+def test_a_request_is_complete_only_after_the_joint_configuration(page):
+    leader = pause_with_leader(page, 5)
+    press_on(page, "Remove", (leader + 1) % 5)
+    page.run("for (let k = 0; k < 1000 && model.view().replicas.some(replica => replica.changing); ++k) model.play(1)")
+    assert "is complete" in told(page.view())
+    assert page.view()["replicas"][leader]["log"]["entries"][-1]["state"] == "committed"
+
+
 def test_removals_outlast_the_leader(page):
     for label in "Remove", "Crash", "Isolate":
         leader = pause_with_leader(page, 7)
