@@ -187,9 +187,9 @@ def check_tables_fit(browser, screen):
     visit(browser, "examples/guide/node_reference.html")
     heading = browser.evaluate("document.querySelector('.md-content th:last-child').textContent")
     label = browser.evaluate("getComputedStyle(document.querySelector('.md-content td:last-child'), '::before').content")
-    failing = failing_pages(browser, [location_of(page) for page in PAGES], ".md-content", f"""
+    failing = failing_pages(browser, [location_of(page) for page in PAGES], ".md-content", """
         [...document.querySelectorAll('.md-content td')].every(
-            cell => cell.getBoundingClientRect().right <= {SCREENS[screen][0]})""")
+            cell => cell.getBoundingClientRect().right <= cell.closest('.md-content').getBoundingClientRect().right)""")
     assert not failing, f"columns are out of sight in {failing}"
     assert label == (f'"{heading}: "' if screen == "narrow" else "none"), label
 
@@ -217,6 +217,11 @@ def check_search_of_the_reference(browser, screen):
         wait_for(browser, f"""[...frames.MSearchResults.document.querySelectorAll('.SRResult[style*=block] a[target]')].map(
             link => link.pathname.split('/').pop()).slice(0, 2).join(' ') === {expected}""")
         screenshot(browser, f"{screen}_reference_search_{query}")
+    # Doxygen files a concept or a namespace under the letter of its scope, and names no scope for a template such as Entry.
+    for query, page in [("StateMachine", "conceptlittle__raft_1_1StateMachine"), ("testing", "namespacelittle__raft_1_1testing"),
+                        ("little_raft::Entry", "structlittle__raft_1_1Entry")]:
+        type_into(browser, "#MSearchField", query)
+        wait_for(browser, f"""!!frames.MSearchResults.document.querySelector('.SRResult[style*=block] [href$="/{page}.html"]')""")
     type_into(browser, "#MSearchField", "Role::pre_candidate")  # Doxygen lists an enumerator without its enumeration.
     wait_for(browser, "frames.MSearchResults.document.body?.innerText.includes('pre_candidate')")
 
