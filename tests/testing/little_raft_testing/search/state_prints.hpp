@@ -41,7 +41,8 @@ class StatePrints {
         std::array<std::pair<std::uint64_t, std::size_t>, Configuration::replicas_max> local;
         for (std::size_t i = 0; i < count; ++i) local[i] = {local_hash(cluster, i), i};
         auto end = local.begin() + static_cast<std::ptrdiff_t>(count);
-        std::sort(local.begin(), end);
+        // With std::sort, GCC 16 warns at -O3 about its branch for more than 16 elements.
+        std::partial_sort(local.begin(), end, end);
         std::optional<Print> least;
         do {
             bool sorted = std::is_sorted(
