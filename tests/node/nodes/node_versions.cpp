@@ -438,12 +438,9 @@ TEST_CASE("versions_empty_database_of_an_interrupted_start_is_made_anew") {
 TEST_CASE("versions_database_without_a_position_outlasts_a_trial_and_a_failed_migration") {
     Programs cluster(1, /*is_on_disk=*/true);
     const fs::path initial_data = cluster.database_of(1) / "initial";
-    NodeOptions init = cluster.options[1];
-    init.init = true;
-    cluster.recover(init, {1, 1});  // A new directory with a database would be refused.
-    fs::create_directories(cluster.database_of(1));
-    std::ofstream(initial_data) << "data";
+    cluster.after_open = [&](const fs::path&) { std::ofstream(initial_data) << "data"; };
     cluster.start(1, {1, 1});
+    cluster.after_open = nullptr;
     cluster.start(1, {1, 2, 1});
     cluster.fails_at = "^2";
     cluster.start(1, {1, 2, 2});
