@@ -481,14 +481,11 @@ class Storm {
 TEST_CASE("in a storm of losses, repetitions, crashes and changes, all that must hold does") {
     const char* schedules = std::getenv("LITTLE_RAFT_SCHEDULES");
     const char* seeds = std::getenv("LITTLE_RAFT_SEED");
-    std::uint64_t count = schedules ? std::strtoull(schedules, nullptr, 10) : 40 / one_in;
+    constexpr std::uint64_t full_count = 40;
+    std::uint64_t count = schedules ? std::strtoull(schedules, nullptr, 10) : full_count / one_in;
     std::uint64_t first = seeds ? std::strtoull(seeds, nullptr, 10) : 1;
     Storm::Counts counts;
-    for (std::uint64_t seed = first; seed < first + count; ++seed) {
-        CAPTURE(seed);
-        if (!Storm(seed, counts).run(10000)) return;
-    }
-    const std::pair<std::string, std::uint64_t> table[]{
+    const std::pair<std::string, const std::uint64_t&> table[]{
         {"changes begun", counts.changes},
         {"changes made where they were asked for", counts.completed},
         {"changes abandoned", counts.abandoned},
@@ -504,8 +501,16 @@ TEST_CASE("in a storm of losses, repetitions, crashes and changes, all that must
         {"leaders that were elected without a vote of their own", counts.elected_from_without},
         {"healed with some who never came back", counts.healed_in_part},
     };
+    const auto is_covered = [&](const auto& row) { return row.second > count / 10; };
+    // A shortened run may miss a rare event, and then continues with the seeds of a full run.
+    for (std::uint64_t run = 0;
+         run < count || (run < full_count && !std::ranges::all_of(table, is_covered)); ++run) {
+        const std::uint64_t seed = first + run;
+        CAPTURE(seed);
+        if (!Storm(seed, counts).run(10000)) return;
+    }
     for (const auto& row : table) {
         MESSAGE(row.first, ": ", row.second);
-        CHECK_MESSAGE(row.second > count / 10, row.first);
+        CHECK_MESSAGE(is_covered(row), row.first);
     }
 }
