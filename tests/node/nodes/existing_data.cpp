@@ -1,4 +1,5 @@
 // Data that a cluster has before its first command, and databases with subdirectories.
+#include "little_raft/node/storage/origin.hpp"
 #include "tests/node/fixtures/journal.hpp"
 
 namespace {
@@ -144,6 +145,31 @@ TEST_CASE("database_that_is_placed_before_the_first_start_is_refused_and_stays")
     replay.replay = true;
     Node<Journal>::recover(replay);
     CHECK(Node<Journal>(start).read(&Journal::words).get() == "own");
+}
+
+TEST_CASE("database_that_is_placed_after_a_failed_first_start_is_refused") {
+    Scratch scratch;
+    const NodeOptions start = sole_voter(scratch);
+    NodeOptions init = start, mistyped = start;
+    init.init = true;
+    mistyped.bind = "no address";
+    SUBCASE("after --init") { Node<Journal>::recover(init); }
+    SUBCASE("without --init") {}
+    REQUIRE_THROWS_WITH(Node<Journal>{mistyped}, doctest::Contains("--bind"));
+    fs::create_directories(start.directory + "/state/index");
+    CHECK_THROWS_WITH(Node<Journal>{start}, doctest::Contains("import_data"));
+}
+
+TEST_CASE("first_start_is_durable_before_the_database_is_opened") {
+    struct Watched : Journal {
+        void open(const fs::path& directory) {
+            using node::detail::Origin, node::detail::PosixDisk;
+            CHECK(!Origin::read_from<PosixDisk>(directory.parent_path())->awaits_first_start);
+            Journal::open(directory);
+        }
+    };
+    Scratch scratch;
+    Node<Watched>{sole_voter(scratch)};
 }
 
 TEST_CASE("directory_named_state_does_not_concern_a_machine_in_memory") {

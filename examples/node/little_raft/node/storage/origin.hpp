@@ -56,7 +56,8 @@ struct Origin {
     /// The identity of the cluster from which a recovery has taken the data. See OldClusterWatch.
     std::string former_identity = {};
     std::optional<Outvoted> outvoted = {};
-    /// --init, a restore or an import has created the directory, and no replica has run on it yet.
+    /// No replica has run on the directory yet. A start that fails before it opens the user's
+    /// database does not count.
     bool awaits_first_start = false;
 
     /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.

@@ -136,6 +136,12 @@ class ReplicaFile {
         if (std::exchange(origin_.empty_database_version, version) != version) save();
     }
 
+    /// See Origin::awaits_first_start.
+    bool awaits_first_start() const { return origin_.awaits_first_start; }
+    void record_first_start() {
+        if (std::exchange(origin_.awaits_first_start, false)) save();
+    }
+
     /// See Origin::lease_timeout.
     Duration durable_lease_timeout() const { return writer_.durable_lease_timeout(); }
     void save_lease_timeout(Duration timeout) {
@@ -176,7 +182,8 @@ class ReplicaFile {
         if (options.hold_version >= origin_.node_version)
             origin_.hold_version = options.hold_version;
         if (options.restores && origin_.next_identity.empty()) origin_.next_identity = not_drawn;
-        origin_.awaits_first_start = options.is_offline && (!found_ || found_->awaits_first_start);
+        origin_.awaits_first_start =
+            options.defers_first_start && (!found_ || found_->awaits_first_start);
         if (!found_ || to_bytes(*found_) != to_bytes(origin_)) origin_.write_to<Disk>(directory_);
         writer_.on_durable(origin_);
     }

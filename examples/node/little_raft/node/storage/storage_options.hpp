@@ -22,7 +22,9 @@ struct StorageOptions {
     std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
     /// It replaces the stored hold, unless the application version is already above it.
     std::uint64_t hold_version = 0;
-    bool is_offline = false;  ///< An operator's action opens the directory, and no replica runs.
+    /// Opening the directory does not count as the replica's first start, because an offline action
+    /// opens it, or because the caller will call record_first_start() itself.
+    bool defers_first_start = false;
 };
 
 }  // namespace little_raft::node
