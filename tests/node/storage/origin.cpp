@@ -37,3 +37,21 @@ TEST_CASE("origin_keeps_each_fact_through_the_writes_of_later_processes") {
         }
     }
 }
+
+TEST_CASE("origin_before_the_first_start_has_a_field_that_version_0_7_0_must_change") {
+    const auto stored = [] {
+        return Origin::file_in<SimulatedDisk>("/data").read_value<Origin>().value();
+    };
+    Directory directory;
+    directory.options.defers_first_start = true;
+    directory.open({address_of(1).text(), three_voters});
+    CHECK(stored().awaits_first_start);
+    CHECK(stored().lease_timeout == 1ns);
+
+    Stored& storage = directory.open();
+    CHECK(storage.durable_lease_timeout() == 0ns);
+    storage.record_first_start();
+    storage.flush_origin();
+    CHECK(!stored().awaits_first_start);
+    CHECK(stored().lease_timeout == 0ns);
+}

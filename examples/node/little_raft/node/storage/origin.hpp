@@ -65,6 +65,11 @@ struct Origin {
     /// Safety: version 0.3.0 would ignore `contradiction`, and overwrite the log.
     static constexpr std::string_view format_with_contradiction = "little_raft replica 4\n";
 
+    /// Version 0.7.0 writes the file only when a field that it knows changes, so it could run and
+    /// leave `awaits_first_start` set. The file therefore has this `lease_timeout` while that flag
+    /// is set. Version 0.7.0 replaces it in its first turn, and thereby drops the flag.
+    static constexpr std::chrono::nanoseconds lease_timeout_before_first_start{1};
+
     /// Version 0.1.0b refuses the second format, which is written once the directory needs more
     /// than the first cluster version.
     template <class Disk = PosixDisk>
@@ -74,15 +79,18 @@ struct Origin {
     template <class Disk>
     static std::optional<Origin> read_from(const std::string& directory) {
         auto file = file_in<Disk>(directory);
+        std::optional<Origin> found;
         try {
-            return file.template read_value<Origin>();
+            found = file.template read_value<Origin>();
         } catch (const DiskError& error) {
             if (error.code != 0) throw;
+            // A damaged file, or a file of an unknown format, fails again in the same way.
+            file.format = format_with_forgotten;
+            file.other_format = format_with_contradiction;
+            found = file.template read_value<Origin>();
         }
-        // A damaged file, or a file of an unknown format, fails again in the same way.
-        file.format = format_with_forgotten;
-        file.other_format = format_with_contradiction;
-        return file.template read_value<Origin>();
+        if (found && found->awaits_first_start) found->lease_timeout = {};
+        return found;
     }
     template <class Disk>
     void write_to(const std::string& directory) const {
@@ -90,7 +98,9 @@ struct Origin {
         if (cluster_version > detail::first_cluster_version) file.format = file.other_format;
         if (forgotten) file.format = format_with_forgotten;
         if (contradiction) file.format = format_with_contradiction;
-        file.write(to_bytes(*this));
+        Origin stored = *this;
+        if (awaits_first_start) stored.lease_timeout = lease_timeout_before_first_start;
+        file.write(to_bytes(stored));
     }
 };
 
