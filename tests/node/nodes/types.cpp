@@ -142,6 +142,10 @@ TEST_CASE("types_container_that_may_have_other_state") {
     CHECK(!is_saved_in_full<WithCounter<Ring>>());
     CHECK(!is_saved_in_full<WithCounter<boost::container::flat_map<int, int>>>());
     CHECK(!is_saved_in_full<WithOwnClear<Ring>>());
+    CHECK(is_saved_in_full<boost::circular_buffer_space_optimized<int>>());
+    // It gets the message that offers the declaration, and not the one about added members.
+    using Small = Derived<boost::container::small_vector<int, 4>>;
+    CHECK(node::detail::size_of_known_container<Small>() == 0);
 }
 
 TEST_CASE("types_name_at_another_position") {

@@ -20,7 +20,8 @@ namespace little_raft {
 /// Specialize it as true, also partially, for a container whose elements are its whole state, so
 /// that inserting them at its end in their order restores it. The standard containers and those of
 /// Boost.Container and Boost.CircularBuffer need no such declaration. A container with any other
-/// state, such as a counter or a second order, needs a NodeCodec instead.
+/// state, such as a counter or a second order, needs a NodeCodec instead. A derived class does not
+/// inherit the declaration.
 template <class T>
 inline constexpr bool node_holds_only_elements = false;
 
@@ -91,22 +92,25 @@ constexpr std::size_t size_of_standard_container() {
 
 /// The names stand in for the templates, whose headers the node does not need.
 template <class T>
-constexpr bool is_known_container() {
+constexpr bool is_of_known_library() {
     constexpr std::string_view name = type_name<T>();
-    return node_holds_only_elements<T> || name.starts_with("std::") ||
-           name.starts_with("boost::container::") || name.starts_with("boost::circular_buffer<");
+    return name.starts_with("std::") || name.starts_with("boost::container::") ||
+           name.starts_with("boost::circular_buffer<") ||
+           name.starts_with("boost::circular_buffer_space_optimized<");
 }
 
 /// The size of the known container that T is or derives from, or else 0.
 template <class T>
 constexpr std::size_t size_of_known_container() {
-    if constexpr (is_known_container<T>()) {
+    if constexpr (node_holds_only_elements<T> || is_of_known_library<T>()) {
         return sizeof(T);
     } else if constexpr (size_of_standard_container<T>() != 0) {
         return size_of_standard_container<T>();
     } else if constexpr (requires { detail::owner_of(&T::clear); }) {
+        // A declared base does not count, because a member can hide in its tail padding. A larger T
+        // may still add nothing, because small_vector inherits `clear` from a smaller class.
         using Owner = typename decltype(detail::owner_of(&T::clear))::type;
-        return is_known_container<Owner>() ? sizeof(Owner) : 0;
+        return is_of_known_library<Owner>() && sizeof(Owner) == sizeof(T) ? sizeof(T) : 0;
     } else {
         return 0;
     }
