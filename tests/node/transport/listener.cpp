@@ -50,6 +50,7 @@ struct Listening : OwnEndpoint {
     const JoinHandler join_handler;
     Roster<Address> roster;
     Texts calls;  // Of the hooks.
+    int other_clusters = 0;
     Listener<Address, ScriptedNetwork> listener{
         endpoint,
         roster,
@@ -59,7 +60,7 @@ struct Listening : OwnEndpoint {
              return frame != "bad";
          },
          [this](ReplicaId id) { note(id, listener.find(id) ? "still there" : "gone"); },
-         join_handler}};
+         join_handler, [this](const Introduction&) { ++other_clusters; }}};
 };
 
 }  // namespace
@@ -304,6 +305,22 @@ TEST_CASE("listener_passes_on_only_requests_to_join_that_may_be_granted") {
     CHECK(one.calls.empty());
     one.admit(9);
     CHECK(requests == 1);
+}
+
+TEST_CASE("listener_reports_only_a_running_cluster_that_expects_another_replica_here") {
+    const auto reports = [](const std::string& own, const std::string& theirs, std::uint64_t to) {
+        Listening one;
+        one.endpoint.introduction.identity = own;
+        IncomingDial dial(2, Introduction{.identity = theirs});
+        dial.said.to = to;
+        dial.greet();
+        return one.other_clusters == 1;
+    };
+    CHECK(reports({}, their_identity, 3));
+    CHECK(!reports({}, {}, 3));  // Another founder has a wrong address in its list.
+    CHECK(!reports({}, their_identity, 0));
+    CHECK(!reports({}, their_identity, 1));
+    CHECK(!reports(our_identity, our_identity, 3));
 }
 
 TEST_CASE("listener_hangs_up_only_on_those_of_other_clusters") {
