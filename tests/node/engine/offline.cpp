@@ -310,18 +310,18 @@ TEST_CASE("offline_gap_grows_with_the_age_of_the_latest_time_in_the_data") {
         return contains(said, fmt::format(": {}", entries));
     };
     Stopped site;
-    SUBCASE("there is none") { CHECK(skips(site.run({.alone = true}), "10000000 entries")); }
+    SUBCASE("there is none") { CHECK(skips(site.run({.alone = true}), "10000005 entries")); }
     SUBCASE("that of a command") {
         Proposal stamped{{1}, 3, 1, StampedBatch{batch_of({"d"})}};
         stamped.stamp(SimulatedEnvironment::wall_time());
         site.append(6, {{2}, stamped});
         site.process.run_for(1000s);
-        CHECK(skips(site.run({.alone = true}), "1010000"));
+        CHECK(skips(site.run({.alone = true}), "10100006 entries"));
     }
     SUBCASE("that of the backup") {
         site.back_up();
         site.process.run_for(2000s);
-        CHECK(skips(site.restore(std::nullopt), "1020000"));
+        CHECK(skips(site.restore(std::nullopt), "10200106 entries"));
     }
 }
 
