@@ -2,4 +2,5 @@
 // your machine, so that the machine's tests need no engine.
 //
 // SPDX-License-Identifier: MIT
-#include "little_raft/node/api/machine_types.hpp"  // IWYU pragma: export
+#include "little_raft/node/api/machine_types.hpp"          // IWYU pragma: export
+#include "little_raft/node/codec/holds_only_elements.hpp"  // IWYU pragma: export

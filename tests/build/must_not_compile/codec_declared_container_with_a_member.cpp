@@ -1,6 +1,6 @@
 // errors: any
 // expect: little_raft: only the elements of this container would be saved
-#include "examples/node/little_raft/node/codec/codec.hpp"
+#include "examples/node/little_raft_node_machine.hpp"
 
 class Stack {
  public:
@@ -29,5 +29,8 @@ struct Tickets : Stack {
     short last = 0;  // It fits into the padding at the end of Stack.
 };
 #endif
+
+// It comes last, because the state machine's header must be enough for the declaration.
+#include "examples/node/little_raft/node/codec/codec.hpp"
 
 std::string saved = little_raft::node::to_bytes(Tickets());

@@ -13,19 +13,8 @@
 #include <unordered_set>
 #include <vector>
 
+#include "holds_only_elements.hpp"
 #include "names.hpp"
-
-namespace little_raft {
-
-/// Specialize it as true, also partially, for a container whose elements are its whole state, so
-/// that inserting them at its end in their order restores it. The standard containers and those of
-/// Boost.Container and Boost.CircularBuffer need no such declaration. A container with any other
-/// state, such as a counter or a second order, needs a NodeCodec instead. A derived class does not
-/// inherit the declaration.
-template <class T>
-inline constexpr bool node_holds_only_elements = false;
-
-}  // namespace little_raft
 
 namespace little_raft::node::detail {
 
