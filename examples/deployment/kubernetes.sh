@@ -73,8 +73,8 @@ set_aside() { # NUMBER
 create_first_volume() (
     set -e
     spec=$(kubectl create --dry-run=client -f locks.yaml -o jsonpath='{.spec.volumeClaimTemplates[0].spec}')
-    kubectl create -f - <<<'{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-locks-0"},
-                             "spec": '"$spec}"
+    kubectl create -f - <<<'{"apiVersion": "v1", "kind": "PersistentVolumeClaim",
+                             "metadata": {"name": "data-locks-0", "labels": {"app": "locks"}}, "spec": '"$spec}"
 )
 
 create_cluster() (

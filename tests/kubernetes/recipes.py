@@ -236,8 +236,8 @@ def test_older_stateful_set(site):
 
 def test_deleted_manifests(site):
     claims = site.claims()
-    specs = [claim["spec"] for claim in site.plane.objects("persistentvolumeclaims").values()]
-    assert specs == [specs[0]] * 3
+    made = [(claim["spec"], claim["metadata"]["labels"]) for claim in site.plane.objects("persistentvolumeclaims").values()]
+    assert made == [made[0]] * 3
     site.shell("kubectl delete --ignore-not-found -f locks-init.yaml -f locks.yaml")
     wait_until(lambda: not site.uids("pods"), "the pods are gone")
     assert "already exists" in site.refuses("create_cluster")
