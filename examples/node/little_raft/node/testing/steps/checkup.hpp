@@ -126,12 +126,25 @@ class Checkup {
         return {};
     }
 
+    struct Tenure {
+        Term term;
+        std::optional<ReplicaId> leader;
+        Duration stalled;  // It is the leader's time_stalled() so far.
+    };
+    Tenure tenure() { return {raft().term, raft().leader, time_stalled(raft().leader)}; }
+
+    /// A leader hands over by design for a priority, or if a stalled job keeps its machine busy.
+    bool may_have_handed_over(const Tenure& before) const {
+        const Duration stall_max =
+            world_.setup.election_timeout * int{little_raft::detail::constants::timeouts_per_offer};
+        return !world_.setup.priorities.empty() ||
+               time_stalled(before.leader) - before.stalled > stall_max;
+    }
+
     void check_calm_service() {
         constexpr const char* law = "a healthy cluster refuses nothing";
         world_.add_to_story("the health check begins");
-        const Term term = raft().term;
-        const std::optional<ReplicaId> leader = raft().leader;
-        const Duration stalled_before = time_stalled(leader);
+        const Tenure before = tenure();
         for (Computer* member : members_) {
             member->warnings.clear();
             member->volume.was_limited = false;  // An earlier full disk excuses nothing now.
@@ -144,12 +157,8 @@ class Checkup {
         require(succeeds([&](const auto& on_end) { clients_.snapshot(at, timeout, on_end); }), law,
                 at);
         cluster_.run_for(3s);  // Longer than a probe waits for any work.
-        // A leader hands over by design if a stalled job keeps its machine busy for this long.
-        const Duration stall_max =
-            world_.setup.election_timeout * int{little_raft::detail::constants::timeouts_per_offer};
-        const bool has_stalled = time_stalled(leader) - stalled_before > stall_max;
-        if (raft().term != term && (has_stalled || !world_.setup.priorities.empty())) return;
-        require(raft().term == term, "a healthy leader stays in office", at);
+        if (raft().term != before.term && may_have_handed_over(before)) return;
+        require(raft().term == before.term, "a healthy leader stays in office", at);
         std::string symptom = find_symptom();
         // A replica rightly warns of members that are missing, and of strangers.
         if (members_.size() == cluster_.computers.size())
@@ -158,16 +167,16 @@ class Checkup {
                                [&] { return symptom; });
     }
 
-    /// The leader must give way exactly if `better` is a majority that excludes it. With
-    /// priorities, the leader may also change without such a majority.
-    void check_leader(const Status& before, const Group& better) {
+    /// The leader must give way exactly if `better` is a majority that excludes it, unless it has
+    /// another reason to hand over.
+    void check_leader(const Tenure& before, const Group& better) {
         const Computer& leader = cluster_.computers[before.leader->value - 1];
         if (is_majority(better) && !better.contains(leader.id))
             require(
                 cluster_.run_until(
                     [&] { return better.contains(raft().leader.value_or(ReplicaId{})); }, timeout),
                 "a leader yields to a healthier majority", leader);
-        else if (world_.setup.priorities.empty())
+        else if (!may_have_handed_over(before))
             require(raft().term == before.term, "a leader yields only to a healthier majority",
                     leader);
     }
@@ -192,7 +201,7 @@ class Checkup {
 
     /// All disks fill at the same instant.
     void check_full_disks(const Group& full) {
-        const Status before = raft();
+        const Tenure before = tenure();
         if (!before.leader) return;
         for (Computer* member : members_) limit_room(*member, full.contains(member->id));
         cluster_.run_for(time_to_react);
@@ -224,7 +233,7 @@ class Checkup {
     }
 
     void check_clocks(const Group& stepped) {
-        const Status before = raft();
+        const Tenure before = tenure();
         if (!before.leader) return;
         world_.setup.clocks_differ = true;
         const Duration step = draw_one_of<Duration>(world_.random, {-20s, 20s});
