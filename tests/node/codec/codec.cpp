@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <boost/container/slist.hpp>
 #include <cstring>
 #include <deque>
 #include <limits>
@@ -15,6 +16,15 @@
 #include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/util/printable.hpp"
 #include "tests/node/codec/everything.hpp"
+
+namespace {
+struct WatchedList : boost::container::slist<int> {
+    static void insert(const_iterator /*where*/, int /*item*/) { FAIL("this takes linear time"); }
+};
+}  // namespace
+
+template <>
+inline constexpr bool little_raft::node_holds_only_elements<WatchedList> = true;
 
 namespace {
 
@@ -436,6 +446,13 @@ TEST_CASE("codec_unusual_trees") {
         Links end() const { return {}; }
     };
     static_assert(!detail::HasTreeNodes<Links>);
+}
+
+TEST_CASE("codec_reads_a_singly_linked_list_without_searching_for_its_end") {
+    using List = boost::container::slist<int>;
+    const auto read = from_bytes<WatchedList>(to_bytes(List{3, 1, 2}));
+    REQUIRE(read);
+    CHECK(*read == List{3, 1, 2});
 }
 
 TEST_CASE("codec_prefetches_trees") {

@@ -238,18 +238,30 @@ bool grow_if_full(T& all, [[maybe_unused]] std::size_t count) {
     return !all.full();
 }
 
+/// A singly linked list would be walked from its start for each insertion at end().
+template <class T>
+auto appender_to(T& all) {
+    if constexpr (requires { all.before_begin(); })
+        return [&all, last = all.before_begin()](auto& item) mutable {
+            last = all.insert_after(last, std::move(item));
+        };
+    else
+        return [&all](auto& item) { all.insert(all.end(), std::move(item)); };
+}
+
 template <class T, class In>
 void take_container(In& in, T& all, int depth) {
     detail::require_plain_container<T>();
     using Item = decltype(blank_item<T>());
     all.clear();
+    auto append = codec::appender_to(all);
     for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count) {
         // A stream is a snapshot, whose capacities must match those of a replay of the log.
         if constexpr (BoundedContainer<T> && std::is_same_v<In, Reader>)
             if (!codec::grow_if_full(all, static_cast<std::size_t>(count))) return in.refuse();
         detail::with_blank<Item>([&](Item& item) {
             codec::take(in, item, depth);
-            all.insert(all.end(), std::move(item));
+            append(item);
         });
     }
 }
