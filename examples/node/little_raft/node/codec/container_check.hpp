@@ -105,6 +105,18 @@ constexpr std::size_t size_of_known_container() {
     }
 }
 
+/// A container that is read back gets a default comparator and hash function, unless it is a member
+/// that is read in place.
+template <class T>
+constexpr bool has_stateful_functions() {
+    if constexpr (requires { typename T::key_compare; })
+        return !std::is_empty_v<typename T::key_compare>;
+    else if constexpr (requires { typename std::pair<typename T::hasher, typename T::key_equal>; })
+        return !std::is_empty_v<typename T::hasher> || !std::is_empty_v<typename T::key_equal>;
+    else
+        return false;
+}
+
 template <class T>
 constexpr void require_plain_container() {
     constexpr std::size_t base = size_of_known_container<T>();
@@ -119,6 +131,10 @@ constexpr void require_plain_container() {
                   "little_raft: only the elements of this container would be saved. If they are "
                   "its whole state, specialize little_raft::node_holds_only_elements as true for "
                   "it. Otherwise give it a NodeCodec");
+    static_assert(!has_stateful_functions<T>() || node_holds_only_elements<T>,
+                  "little_raft: this container's comparator or hash function has state, which "
+                  "would not be saved. Use a function object without data members, or give the "
+                  "container a NodeCodec");
 }
 
 }  // namespace little_raft::node::detail

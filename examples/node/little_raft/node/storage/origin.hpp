@@ -67,7 +67,7 @@ struct Origin {
 
     /// Version 0.7.0 writes the file only when a field that it knows changes, so it could run and
     /// leave `awaits_first_start` set. The file therefore has this `lease_timeout` while that flag
-    /// is set. Version 0.7.0 replaces it in its first turn, and thereby drops the flag.
+    /// is set. Version 0.7.0 replaces it in its first turns, and thereby drops the flag.
     static constexpr std::chrono::nanoseconds lease_timeout_before_first_start{1};
 
     /// Version 0.1.0b refuses the second format, which is written once the directory needs more
