@@ -18,15 +18,6 @@
 #include "tests/node/codec/everything.hpp"
 
 namespace {
-struct WatchedList : boost::container::slist<int> {
-    static void insert(const_iterator /*where*/, int /*item*/) { FAIL("this takes linear time"); }
-};
-}  // namespace
-
-template <>
-inline constexpr bool little_raft::node_holds_only_elements<WatchedList> = true;
-
-namespace {
 
 using namespace little_raft::node;
 using namespace little_raft::node::detail;
@@ -450,9 +441,15 @@ TEST_CASE("codec_unusual_trees") {
 
 TEST_CASE("codec_reads_a_singly_linked_list_without_searching_for_its_end") {
     using List = boost::container::slist<int>;
-    const auto read = from_bytes<WatchedList>(to_bytes(List{3, 1, 2}));
-    REQUIRE(read);
-    CHECK(*read == List{3, 1, 2});
+    CHECK(from_bytes<List>(to_bytes(List{3, 1, 2})) == List{3, 1, 2});
+
+    struct WithoutInsert : List {
+        void insert(const_iterator where, int item) = delete;  // It takes linear time.
+    };
+    WithoutInsert list;
+    auto append = codec::appender_to(list);
+    for (int item : {3, 1, 2}) append(item);
+    CHECK(list == List{3, 1, 2});
 }
 
 TEST_CASE("codec_prefetches_trees") {
