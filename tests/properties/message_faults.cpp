@@ -25,11 +25,11 @@ namespace {
 /// The second number selects a detail, such as a duration or the writes that a crash loses.
 rc::Gen<ScheduleStep> any_step(InjectedFaults faults) {
     const auto kind = rc::gen::weightedElement<Step>({
-        {60, Step::deliver},   // With faults.reorder any message, otherwise the oldest of its link.
-        {15, Step::time_out},  // A heartbeat or election timer fires.
-        {5, Step::advance},    // Time passes.
-        {12, Step::propose},   // A client submits transitions.
-        {4, Step::read},       // A client asks for linearizable reads.
+        {60, Step::deliver},  // With faults.reorder any message, otherwise the oldest of its link.
+        {5, Step::time_out},  // A timer fires. If that is frequent, few elections can finish.
+        {5, Step::advance},   // Time passes.
+        {12, Step::propose},  // A client submits transitions.
+        {4, Step::read},      // A client asks for linearizable reads.
         {faults.drop ? 12U : 0U, Step::drop},
         {faults.duplicate ? 12U : 0U, Step::duplicate},
         {faults.crash ? 4U : 0U, Step::crash},
