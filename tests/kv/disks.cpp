@@ -24,6 +24,18 @@ std::string last_segment_name(const std::filesystem::path& directory) {
     return "raft." + std::to_string(last_segment(directory));
 }
 
+/// Grows or shrinks the filler until about so many bytes are free on its disk. A replica may save a
+/// snapshot meanwhile, so the filler grows in small steps, or it could take the log's last room.
+void leave_free(const std::filesystem::path& filler, std::uintmax_t bytes) {
+    const std::string step(64 << 10, 'x');
+    auto free = [&] { return std::filesystem::space(filler).available; };
+    std::ofstream file(filler, std::ios::app);
+    while (file && free() > bytes) file << step << std::flush;
+    const std::uintmax_t size = std::filesystem::file_size(filler);
+    const std::uintmax_t lacking = bytes - std::min(bytes, free());
+    std::filesystem::resize_file(filler, size - std::min(size, lacking));
+}
+
 /// A replica whose disk does not take what must be kept has ended by itself, and has said why.
 void check_stopped_with_a_word(Cluster& cluster, std::size_t replica,
                                const std::vector<std::string>& causes) {
@@ -255,12 +267,11 @@ TEST_CASE("disk_fills") {
     // Without a majority that has room, only writes that free room are taken.
     const std::filesystem::path filler = cluster.directory(1) / "filler";
     REQUIRE(wait_until([&] {
-        const std::uintmax_t free = std::filesystem::space(cluster.directory(1)).available;
-        if (free > (6 << 20))
-            std::ofstream(filler, std::ios::app)
-                << std::string(std::min<std::uintmax_t>(free - (6 << 20), 64 << 20), 'x');
-        Client leader(cluster.client_address(cluster.wait_for_leader()));
-        return leader.call({"SET", "more", "1"}).starts_with("-NOSPACE ");
+        leave_free(filler, 6 << 20);
+        const std::optional<std::size_t> leader = cluster.leader(10s);
+        if (!leader) return false;
+        Client client(cluster.client_address(*leader));
+        return client.call({"SET", "more", "1"}).starts_with("-NOSPACE ");
     }));
     CHECK(write(cluster, {"DEL", "fill0"}).is(":1"));
 
