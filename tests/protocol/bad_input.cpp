@@ -339,9 +339,7 @@ TEST_CASE("an answer to what was not asked is dropped") {
 
 TEST_CASE("a second leader in one term is not followed") {
     std::vector<std::pair<Role, std::uint64_t>> claims{{Role::follower, 3}, {Role::leader, 2}};
-    for (const auto& claim : claims) {
-        Role role = claim.first;  // clang 14 captures no structured binding.
-        std::uint64_t claimant = claim.second;
+    for (const auto& [role, claimant] : claims) {
         CAPTURE(name_of(role));
         auto node = node_in(role);
         std::uint64_t now = node->status().term.value;

@@ -18,7 +18,7 @@ inline std::string text_of(raft::Term term) { return text_of(term.value); }
 inline std::string text_of(raft::Index index) { return text_of(index.value); }
 inline std::string text_of(raft::ReplicaId id) { return "S" + text_of(id.value); }
 
-/// Replaces each {} by the next argument, as std::format would, which clang 14 lacks.
+/// Replaces each {} by the next argument, as std::format would, which Debian's Emscripten lacks.
 inline std::string fill(std::string pattern, const auto&... arguments) {
     for (const std::string& argument : {text_of(arguments)...})
         if (auto at = pattern.find("{}"); at != std::string::npos) pattern.replace(at, 2, argument);

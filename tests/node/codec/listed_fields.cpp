@@ -16,16 +16,6 @@ namespace {
 namespace lr = little_raft;
 using namespace std::string_literals;
 
-/// g++ 12 crashed here, unless something else had converted print_event to a hook before.
-struct Server {
-    struct Part {
-        Part(int, lr::node::TransportOptions<> given) : options(std::move(given)) {}
-        lr::node::TransportOptions<> options;
-    };
-    lr::ReplicaId id;
-    Part part{0, {.id = id, .secret = "a test's secret"}};
-};
-
 /// Stands for a class of another library, such as a protobuf message.
 class Foreign {
  public:
@@ -142,8 +132,8 @@ template <>
 struct little_raft::NodeCodec<Bid> : RaftFieldsCodec<Bid> {};
 
 TEST_CASE("transport options print events by default") {
-    const Server server{{1}};
-    const auto* hook = server.part.options.on_event.target<void (*)(const lr::node::Event&)>();
+    const lr::node::TransportOptions<> options;
+    const auto* hook = options.on_event.target<void (*)(const lr::node::Event&)>();
     CHECK((hook && *hook == lr::node::print_event));
 }
 

@@ -16,8 +16,7 @@
 
 namespace little_raft::node::detail {
 
-/// A parameter that takes what a std::function would, but neither `{}` nor designated initializers,
-/// on which clang 14 fails.
+/// A parameter that takes what a std::function would, but neither `{}` nor designated initializers.
 template <class Callback>
 struct GivenCallback {
     template <class Given>

@@ -21,19 +21,15 @@ concept NamesVersionMin = requires {
     typename std::type_identity<decltype(M::node_version_min)>;
 };
 
-// These two come first in a conjunction, because g++ 12 rejects a data member as a template
-// argument even in a constraint.
 template <class M>
 concept VersionIsPerObject = std::is_member_pointer_v<decltype(&M::node_version)>;
-template <class M>
-concept VersionMinIsPerObject = std::is_member_pointer_v<decltype(&M::node_version_min)>;
 
 template <class M>
-concept HasConstantVersion = !VersionIsPerObject<M> && requires {
+concept HasConstantVersion = requires {
     typename std::integral_constant<std::uint64_t, M::node_version>;
 };
 template <class M>
-concept HasConstantVersionMin = !VersionMinIsPerObject<M> && requires {
+concept HasConstantVersionMin = requires {
     typename std::integral_constant<std::uint64_t, M::node_version_min>;
 };
 

@@ -122,9 +122,7 @@ concept NamesThread = requires {
     &M::node_has_thread;
 };
 template <class M>
-concept ThreadIsPerObject = std::is_member_pointer_v<decltype(&M::node_has_thread)>;
-template <class M>
-concept HasConstantThread = !ThreadIsPerObject<M> && requires {
+concept HasConstantThread = requires {
     typename std::bool_constant<M::node_has_thread>;
 };
 
