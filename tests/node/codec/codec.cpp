@@ -16,6 +16,7 @@
 #include "little_raft/node/codec/messages.hpp"
 #include "little_raft/node/util/printable.hpp"
 #include "tests/node/codec/everything.hpp"
+#include "tests/node/codec/singly_linked.hpp"
 
 namespace {
 
@@ -442,14 +443,7 @@ TEST_CASE("codec_unusual_trees") {
 TEST_CASE("codec_reads_a_singly_linked_list_without_searching_for_its_end") {
     using List = boost::container::slist<int>;
     CHECK(from_bytes<List>(to_bytes(List{3, 1, 2})) == List{3, 1, 2});
-
-    struct WithoutInsert : List {
-        void insert(const_iterator where, int item) = delete;  // It takes linear time.
-    };
-    WithoutInsert list;
-    auto append = codec::appender_to(list);
-    for (int item : {3, 1, 2}) append(item);
-    CHECK(list == List{3, 1, 2});
+    CHECK(from_bytes<codec_tests::SinglyLinked>(to_bytes(List{3, 1, 2})) == std::list{3, 1, 2});
 }
 
 TEST_CASE("codec_prefetches_trees") {

@@ -6,6 +6,7 @@
 
 #include "little_raft/node/service/router.hpp"
 #include "order.hpp"
+#include "tests/node/codec/singly_linked.hpp"
 
 namespace {
 
@@ -585,6 +586,10 @@ TEST_CASE("json_checks_an_enum_in_a_key_and_in_a_url") {
                     std::invalid_argument);
     CHECK_THROWS_AS(web::arguments_as<orders::Size>(web::as_parameter("1000")),
                     std::invalid_argument);
+}
+
+TEST_CASE("json_reads_a_singly_linked_list_without_searching_for_its_end") {
+    CHECK(read_as<codec_tests::SinglyLinked>("[3,1,2]") == "[3,1,2]");
 }
 
 TEST_CASE("arguments_need_no_const_access") {

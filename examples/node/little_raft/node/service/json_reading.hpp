@@ -226,6 +226,7 @@ bool read_value(const json& from, T& value, const Place& of_list) {
     std::vector<Conversion> checking;
     if (!place.checking) place.checking = &checking;
     value.clear();
+    auto append = codec::appender_to(value);
     for (auto given = from.begin(); given != from.end(); ++given) {
         const std::size_t count = value.size();
         const Place inner = JsonMap<T> ? Place{&place, given.key()} : Place{&place, {}, count};
@@ -237,7 +238,7 @@ bool read_value(const json& from, T& value, const Place& of_list) {
         } else if (!web::read_json(*given, item, inner)) {
             return false;
         }
-        value.insert(value.end(), std::move(item));
+        append(item);
         inner.require(value.size() > count, "is given more than once");
     }
     return true;
