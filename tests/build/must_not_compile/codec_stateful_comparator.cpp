@@ -1,9 +1,20 @@
-// errors: 4
+// errors: 9
 // expect: little_raft: this container's comparator or hash function has state
+#include <boost/container/flat_map.hpp>
 #include <functional>
 
 #include "examples/node/little_raft/node/codec/codec.hpp"
 
+struct OneBucket {
+    std::size_t operator()(int /*key*/) const { return 0; }
+};
+
+#ifdef FIXED
+using ByPrice = std::greater<>;
+using SameRemainder = std::equal_to<>;
+using Compare = decltype([](int a, int b) { return b < a; });
+using Hash = OneBucket;
+#else
 struct ByPrice {
     bool operator()(int a, int b) const { return is_descending ? b < a : a < b; }
     bool is_descending = false;
@@ -12,31 +23,32 @@ struct SameRemainder {
     bool operator()(int a, int b) const { return a % divisor == b % divisor; }
     int divisor = 10;
 };
-struct OneBucket {
-    std::size_t operator()(int /*key*/) const { return 0; }
-};
+using Compare = bool (*)(int, int);
+using Hash = std::function<std::size_t(int)>;
+#endif
 
 using Prices = std::set<int, ByPrice>;
-using Ranks = std::map<int, int, bool (*)(int, int)>;
-using Classes = std::unordered_set<int, OneBucket, SameRemainder>;
-using Hashed = std::unordered_set<int, std::function<std::size_t(int)>>;
+struct Derived : Prices {};
+class Side : Prices {
+ public:
+    using Prices::begin, Prices::clear, Prices::end, Prices::insert, Prices::size;
+    using Prices::value_type;
+};
 
-#ifdef FIXED
+// The declaration says nothing about the comparator.
+using Declared = std::set<short, ByPrice>;
 template <>
-inline constexpr bool little_raft::node_holds_only_elements<Prices> = true;
-template <>
-inline constexpr bool little_raft::node_holds_only_elements<Ranks> = true;
-template <>
-inline constexpr bool little_raft::node_holds_only_elements<Classes> = true;
-template <>
-inline constexpr bool little_raft::node_holds_only_elements<Hashed> = true;
-#endif
+inline constexpr bool little_raft::node_holds_only_elements<Declared> = true;
 
 using little_raft::node::to_bytes;
 
-std::string refused[] = {to_bytes(std::vector<Prices>()), to_bytes(Ranks()), to_bytes(Classes()),
-                         to_bytes(Hashed())};
+std::string written[] = {to_bytes(std::vector<Prices>()),
+                         to_bytes(std::map<int, int, Compare>()),
+                         to_bytes(std::unordered_set<int, OneBucket, SameRemainder>()),
+                         to_bytes(std::unordered_set<int, Hash>()),
+                         to_bytes(boost::container::flat_map<int, int, ByPrice>()),
+                         to_bytes(Derived()),
+                         to_bytes(Side()),
+                         to_bytes(Declared())};
 
-std::string accepted[] = {to_bytes(std::set<int, std::greater<>>()),
-                          to_bytes(std::set<int, decltype([](int a, int b) { return b < a; })>()),
-                          to_bytes(std::unordered_set<int, OneBucket>())};
+auto loaded = little_raft::node::from_bytes<std::multiset<int, ByPrice>>("");

@@ -117,6 +117,15 @@ constexpr bool has_stateful_functions() {
         return false;
 }
 
+/// A private base shows only in a member that T has made public by `using`.
+template <class T>
+constexpr bool has_base_with_stateful_functions() {
+    if constexpr (requires { detail::owner_of(&T::clear); })
+        return has_stateful_functions<typename decltype(detail::owner_of(&T::clear))::type>();
+    else
+        return false;
+}
+
 template <class T>
 constexpr void require_plain_container() {
     constexpr std::size_t base = size_of_known_container<T>();
@@ -131,10 +140,9 @@ constexpr void require_plain_container() {
                   "little_raft: only the elements of this container would be saved. If they are "
                   "its whole state, specialize little_raft::node_holds_only_elements as true for "
                   "it. Otherwise give it a NodeCodec");
-    static_assert(!has_stateful_functions<T>() || node_holds_only_elements<T>,
+    static_assert(!has_stateful_functions<T>() && !has_base_with_stateful_functions<T>(),
                   "little_raft: this container's comparator or hash function has state, which "
-                  "would not be saved. Use a function object without data members, or give the "
-                  "container a NodeCodec");
+                  "would not be saved. Use a function object without data members");
 }
 
 }  // namespace little_raft::node::detail

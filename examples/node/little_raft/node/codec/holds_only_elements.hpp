@@ -6,10 +6,9 @@ namespace little_raft {
 
 /// Specialize it as true, also partially, for a container whose elements are its whole state, so
 /// that inserting them at its end in their order restores it. The standard containers and those of
-/// Boost.Container and Boost.CircularBuffer need no such declaration, unless their comparator or
-/// hash function has data members. Declare those only if the members always keep their default
-/// values. A container with any other state, such as a counter or a second order, needs a NodeCodec
-/// instead. A derived class does not inherit the declaration.
+/// Boost.Container and Boost.CircularBuffer need no such declaration. A container with any other
+/// state, such as a counter or a second order, needs a NodeCodec instead. A derived class does not
+/// inherit the declaration.
 template <class T>
 inline constexpr bool node_holds_only_elements = false;
 
