@@ -1,5 +1,7 @@
 // ExactlyOnceMachine: what a retry gets, what is stored, and how a program that used an
 // AnsweringMachine switches to it. together.cpp runs it under random faults.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <set>

@@ -15,7 +15,7 @@ ci_static-checks() { run lint tidy; }
 ci_tests() {
     tests/build/need clang++-22 node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
     local -x LITTLE_RAFT_FEW_SCHEDULES=1 # The job node-schedules runs all of them.
-    run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store full_volumes \
+    run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store \
         docs examples registry compat upgrade ratchet
 }
 

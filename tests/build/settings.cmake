@@ -14,6 +14,10 @@ foreach(name IN ITEMS LITTLE_RAFT_WERROR LITTLE_RAFT_KV LITTLE_RAFT_EXTENDED_TES
 endforeach()
 
 set(flags "")
+if(NOT CMAKE_CXX_COMPILER MATCHES "clang")
+    # GCC's garbage collector takes about 7% of the compile time and frees little, so it starts only at 2 GiB.
+    string(APPEND flags " --param=ggc-min-heapsize=2097152")
+endif()
 if(LITTLE_RAFT_STDLIB STREQUAL "libc++")
     string(APPEND flags " -stdlib=libc++")
     set_option(LITTLE_RAFT_RAPIDCHECK OFF)

@@ -17,8 +17,9 @@ little_raft_add_test(docs.protobuf_recipe docs protobuf_recipe.py
 
 # The starters' tests need Debian's Python, which has PyYAML.
 set(consumers "${PROJECT_SOURCE_DIR}/tests/build/consumers")
-little_raft_add_script(docs.starter docs tests/build/consumers/starter.py COMMAND /usr/bin/python3 "${consumers}/starter.py")
-little_raft_add_script(docs.service_starter docs tests/build/consumers/service_starter.py
+little_raft_add_script(docs.starter docs tests/build/consumers/starter.py LABELS nightly_only
+                       COMMAND /usr/bin/python3 "${consumers}/starter.py")
+little_raft_add_script(docs.service_starter docs tests/build/consumers/service_starter.py LABELS nightly_only
                        DEPENDS little_raft_node_service little_raft_node_testing
                        COMMAND /usr/bin/python3 "${consumers}/service_starter.py" "${PROJECT_BINARY_DIR}")
 

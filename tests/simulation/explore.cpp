@@ -2,7 +2,7 @@
 // seconds; LITTLE_RAFT_EXPLORE="replicas=3 terms=2 transitions=1 crashes=0" walks that and no
 // other.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "../testing/little_raft_testing/search/explore.hpp"
 
 #include <doctest/doctest.h>

@@ -50,10 +50,9 @@ if(TARGET little_raft_sqlite_store)
                          COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/sqlite_upgrade.py"
                                  $<TARGET_FILE:little_raft_sqlite_store> $<TARGET_FILE:little_raft_sqlite_store_v2>)
 endif()
-set(labels_of_kv_server nightly_only)
 foreach(program IN ITEMS rocks_store sqlite_store kv_server)
     if(TARGET little_raft_${program})
-        little_raft_add_test(full_volumes.${program} full_volumes full_volumes.py LABELS ${labels_of_${program}} WAITS
+        little_raft_add_test(full_volumes.${program} full_volumes full_volumes.py LABELS nightly_only WAITS
                              DEPENDS little_raft_${program}
                              COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/full_volumes.py"
                                      $<TARGET_FILE:little_raft_${program}>)
