@@ -1,6 +1,7 @@
 // What --restore and --alone skip, refuse and advise.
 #include <fstream>
 
+#include "little_raft/node/engine/state/command_runner.hpp"
 #include "tests/node/fixtures/nodes.hpp"
 
 namespace {

@@ -7,6 +7,7 @@
 
 #include "../../codec/codec.hpp"
 #include "../../util/crypto.hpp"
+#include "little_raft.hpp"
 
 namespace little_raft::node::detail {
 
