@@ -30,11 +30,9 @@ namespace little_raft {
 
 namespace node::detail {
 
-#ifdef LITTLE_RAFT_NODE_COMPILED
 /// engine.cpp defines this function only for its own version of Asio.
 bool has_same_asio(CompiledForAsioVersion<ASIO_VERSION>);
 [[maybe_unused]] static const bool is_asio_checked = has_same_asio({});
-#endif
 
 template <class T>
 struct AsioSignature {

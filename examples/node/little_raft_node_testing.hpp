@@ -17,10 +17,6 @@
 // The other includes must follow that check.
 #include "little_raft/node/testing/checks.hpp"
 #include "little_raft/node/testing/subject/typed_subject.hpp"
-#ifndef LITTLE_RAFT_NODE_TESTING_COMPILED
-#include "little_raft/node/testing/record_files_impl.hpp"
-#include "little_raft/node/testing/search_impl.hpp"
-#endif
 
 namespace little_raft::testing {
 

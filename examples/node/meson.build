@@ -1,10 +1,10 @@
-# little_raft_node is headers alone. little_raft_node_compiled is the same with its engine compiled once.
+# little_raft_node has the node's headers. little_raft_node_compiled adds the engine, which each program with a Node links.
 
 # Meson gives every later dependency('NAME') the first copy that anybody has found. A plain search here would therefore displace a
 # user's own copy, even if the user wants only the header. The searches below leave that choice to the user.
 meson.override_dependency('little_raft_end_of_search', dependency('', required: false))
 node_packages = {}
-foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8', 'nlohmann_json': '>= 3.11', 'rocksdb': [], 'sqlite3': []}
+foreach name, version : {'openssl': '>= 3', 'fmt': '>= 8.1', 'nlohmann_json': '>= 3.11', 'rocksdb': [], 'sqlite3': []}
     if get_option('wrap_mode') == 'forcefallback' or get_option('force_fallback_for').length() > 0
         dependency(name, version: '< 0', required: false) # This finds nothing, but configures a forced subproject.
     endif
@@ -41,12 +41,14 @@ little_raft_node_dep = declare_dependency(
 )
 meson.override_dependency('little_raft_node', little_raft_node_dep)
 
+# The sources are C++23, whatever the user's own files are. Meson 1.0 does not know that value of cpp_std.
+node_standard = '-std=c++23'
+
 little_raft_node_compiled_dep = declare_dependency(
-    compile_args: '-DLITTLE_RAFT_NODE_COMPILED',
     link_with: static_library(
         'little_raft_node_compiled',
         'little_raft_node/engine.cpp',
-        cpp_args: '-DLITTLE_RAFT_NODE_COMPILED',
+        cpp_args: node_standard,
         dependencies: little_raft_node_dep,
         build_by_default: false,
     ),
@@ -56,13 +58,12 @@ little_raft_node_compiled_dep = declare_dependency(
 meson.override_dependency('little_raft_node_compiled', little_raft_node_compiled_dep)
 
 little_raft_node_testing_dep = declare_dependency(
-    compile_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
     link_with: static_library(
         'little_raft_node_testing',
         'little_raft_node/simulation/clusters.cpp',
         'little_raft_node/simulation/loop.cpp',
         'little_raft_node/simulation/records.cpp',
-        cpp_args: '-DLITTLE_RAFT_NODE_TESTING_COMPILED',
+        cpp_args: node_standard,
         dependencies: little_raft_node_dep,
         build_by_default: false,
     ),
@@ -84,6 +85,7 @@ if node_has_beast and node_json.found()
         link_with: static_library(
             'little_raft_node_service',
             'little_raft_node/service.cpp',
+            cpp_args: node_standard,
             dependencies: [little_raft_node_compiled_dep, node_json],
             build_by_default: false,
         ),
@@ -140,7 +142,7 @@ import('pkgconfig').generate(
     name: 'little_raft_node',
     description: 'A state machine as a replicated service',
     version: meson.project_version(),
-    requires: ['little_raft = ' + meson.project_version(), 'openssl >= 3', 'fmt >= 8'],
+    requires: ['little_raft = ' + meson.project_version(), 'openssl >= 3', 'fmt >= 8.1'],
     install_dir: get_option('datadir') / 'pkgconfig',
 )
 import('pkgconfig').generate(

@@ -19,6 +19,7 @@ foreach(name IN ITEMS hygiene must-not-compile)
     set_tests_properties(${name} ${name}.clang PROPERTIES RESOURCE_LOCK ${name}) # Both use the same output directory.
 endforeach()
 little_raft_add_script(current other_compilers tests/build/current)
+little_raft_add_script(module other_compilers tests/build/consumers/module/run)
 little_raft_add_script(targets other_compilers tests/build/targets/run)
 
 little_raft_add_script(other-hosts builds tests/build/other_hosts)

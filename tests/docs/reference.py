@@ -5,6 +5,7 @@ import re
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "examples"
 REFERENCE = EXAMPLES / "guide/node_reference.md"
 API = EXAMPLES / "node/little_raft/node/api"
+DECLARE_FLAGS = [API / "flags.hpp", API / "arguments.hpp", EXAMPLES / "node/little_raft_node/engine/command_line.cpp"]
 TYPES = {
     EXAMPLES / "node/little_raft_node.hpp": ["Node"],
     API / "machine_types.hpp": ["NodeApplyContext"],
@@ -31,7 +32,7 @@ def public_members(source: str, name: str) -> set[str]:
 
 
 def check_reference() -> None:
-    names = found(r'"(--[a-z][a-z-]*)"', "".join(file.read_text() for file in API.glob("command_line*.hpp")))
+    names = found(r'"(--[a-z][a-z-]*)[ "]', "".join(file.read_text() for file in DECLARE_FLAGS))
     names |= found(r"(?:\bm\.|\bM::)(\w+)", (API / "machine_concepts.hpp").read_text())
     names |= found(r"^        (\w+),(?: +///<|$)", (API / "error.hpp").read_text())  # The kinds and reasons of NodeError.
     for header, types in TYPES.items():

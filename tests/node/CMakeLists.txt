@@ -18,7 +18,7 @@ endforeach()
 
 add_library(node_test_settings INTERFACE)
 target_include_directories(node_test_settings SYSTEM INTERFACE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
-target_compile_definitions(node_test_settings INTERFACE LITTLE_RAFT_NODE_COMPILED LITTLE_RAFT_NODE_TESTING_COMPILED)
+target_compile_features(node_test_settings INTERFACE cxx_std_23)
 target_link_libraries(node_test_settings INTERFACE little_raft::node little_raft::testing little_raft_test_settings)
 
 include(fixtures/fixtures.cmake)
@@ -111,8 +111,8 @@ unset(little_raft_shared_programs)
 
 if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft::node_service)
     foreach(way IN ITEMS cmake meson missing)
-        little_raft_add_script(node.consumer_${way} packaging tests/node/consumers DEPENDS little_raft_node_compiled
-                               COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way} "${PROJECT_BINARY_DIR}")
+        little_raft_add_script(node.consumer_${way} packaging tests/node/consumers
+                               COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/consumers" ${way})
     endforeach()
     little_raft_add_script(node.linking_engine packaging tests/node/linking DEPENDS little_raft_node_compiled
                            COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/linking" engine "${PROJECT_BINARY_DIR}")

@@ -1,12 +1,11 @@
-// The HTTP server of a NodeService. Compile it once, and link it together with engine.cpp.
-#ifndef LITTLE_RAFT_NODE_COMPILED
-#define LITTLE_RAFT_NODE_COMPILED
-#endif
-#include "../little_raft_node_http.hpp"
-// The other includes must follow the checks of that header.
+// The HTTP server of a NodeService. Compile it once, as C++23, and link it together with
+// engine.cpp.
+#include "../little_raft/node/util/source_requirements.hpp"
+// The other includes must follow that check.
 #include "../little_raft/node/service/conversion_check.hpp"
 #include "../little_raft/node/service/front.hpp"
 #include "../little_raft/node/service/server.hpp"
+#include "../little_raft_node_http.hpp"
 
 std::string little_raft::NodeRequestHeaders::get(std::string_view name) const {
     std::optional<std::string> found;

@@ -27,7 +27,7 @@ class LittleRaft(ConanFile):
 
     def export_sources(self):
         for pattern in ["CMakeLists.txt", "LICENSE", "little_raft.hpp", "tests/testing/*.hpp", "examples/addons/*.hpp",
-                        "examples/little_raft.cppm", "examples/packages/usage"]:
+                        "examples/little_raft.cppm", "examples/packages/usage", "examples/packages/*.cmake"]:
             copy(self, pattern, self._repository, self.export_sources_folder, excludes=[".build", ".git"])
 
     def validate(self):

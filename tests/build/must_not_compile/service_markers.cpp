@@ -4,7 +4,6 @@
 // expect: little_raft: the caller.*field must be a std::string
 // expect: little_raft: a struct with a caller field must not have a from_json
 // expect: little_raft_json_caller.* is ambiguous
-#define LITTLE_RAFT_NODE_COMPILED
 #include "examples/node/little_raft_node_service.hpp"
 
 namespace notes {

@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include "little_raft/node/api/flags.hpp"
+
 using namespace little_raft;
 using namespace std::chrono_literals;
 using Words = std::vector<std::string>;

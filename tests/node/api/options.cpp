@@ -4,7 +4,7 @@
 #include <fstream>
 #include <sstream>
 
-#include "little_raft/node/api/command_line.hpp"
+#include "little_raft/node/api/flags.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 
 namespace {

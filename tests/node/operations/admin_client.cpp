@@ -12,7 +12,7 @@
 #include <fstream>
 #include <future>
 
-#include "little_raft/node/api/command_line.hpp"
+#include "little_raft/node/api/flags.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/support/partial_calls.hpp"
 
@@ -386,7 +386,7 @@ TEST_CASE("admin_help_and_version_end_the_program_unless_they_are_its_own") {
     for (const char* word : {"--help", "-h"}) {
         const Ran help = run({word});
         CHECK(help.status == 0);
-        CHECK(help.out == "Usage: program OPTION...\n"s + node::detail::usage);
+        CHECK(help.out == "Usage: program OPTION...\n"s + node::detail::usage_with({}));
     }
     std::string text;
     for (const char* name : {"--admin", "--help", "--version"}) {

@@ -8,7 +8,7 @@ list(PREPEND sources "${CMAKE_CURRENT_SOURCE_DIR}/runs/clusters.cpp")
 set_target_properties(little_raft_node_testing PROPERTIES SOURCES "${sources}")
 add_library(little_raft_node_simulated_loop OBJECT EXCLUDE_FROM_ALL
             "${PROJECT_SOURCE_DIR}/examples/node/little_raft_node/simulation/loop.cpp")
-target_compile_definitions(little_raft_node_simulated_loop PUBLIC LITTLE_RAFT_NODE_TESTING_COMPILED)
+target_compile_features(little_raft_node_simulated_loop PRIVATE cxx_std_23)
 target_link_libraries(little_raft_node_simulated_loop PUBLIC little_raft::node little_raft::testing)
 target_link_libraries(little_raft_node_testing PRIVATE little_raft_node_simulated_loop)
 

@@ -6,9 +6,6 @@
 
 #include "little_raft/node/util/numbers.hpp"
 #include "runs/scenario.hpp"
-#ifndef LITTLE_RAFT_NODE_TESTING_COMPILED
-#include "runs/scenario_impl.hpp"
-#endif
 
 using namespace little_raft;
 using namespace node::detail::simulation;

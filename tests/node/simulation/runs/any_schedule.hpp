@@ -1,5 +1,5 @@
 // The functions of testing/steps/schedule_run.hpp for all kinds of schedules, including the kinds
-// that check_node leaves out. any_schedule_impl.hpp defines them.
+// that check_node leaves out. any_schedule.cpp defines them.
 #pragma once
 
 #include "little_raft/node/testing/checks.hpp"
@@ -7,13 +7,9 @@
 
 namespace little_raft::node::detail::simulation {
 
-LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
-                                                       const Schedule& schedule,
-                                                       bool is_verbose = false);
+RunResult run_schedule(const Subject& subject, const Schedule& schedule, bool is_verbose = false);
 
-LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& subject,
-                                                                const Schedule& schedule,
-                                                                const RunResult& failure,
-                                                                Duration shrink_time);
+std::string shrink_and_describe(const Subject& subject, const Schedule& schedule,
+                                const RunResult& failure, Duration shrink_time);
 
 }  // namespace little_raft::node::detail::simulation

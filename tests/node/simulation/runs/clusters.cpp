@@ -2,7 +2,7 @@
 // runs would compile the simulated cluster and its laws a second time.
 #include "little_raft_node/simulation/clusters.cpp"
 
-#include "any_schedule_impl.hpp"
-#include "idleness_impl.hpp"
-#include "scenario_impl.hpp"
-#include "scripted_cluster_impl.hpp"
+#include "any_schedule.cpp"
+#include "idleness.cpp"
+#include "scenario.cpp"
+#include "scripted_cluster.cpp"

@@ -1,5 +1,5 @@
 // Measures how often the replicas of an idle simulated cluster wake up, and whether they still meet
-// their deadlines. idleness_impl.hpp defines it.
+// their deadlines. idleness.cpp defines it.
 #pragma once
 
 #include "scenario.hpp"
@@ -28,6 +28,6 @@ struct IdleFigures {
     std::optional<Duration> silence_noticed_after = {};  ///< A leader's connection fell silent.
 };
 
-LITTLE_RAFT_NODE_TESTING_INLINE IdleFigures run_idle_cluster(Setup setup);
+IdleFigures run_idle_cluster(Setup setup);
 
 }  // namespace little_raft::node::detail::simulation

@@ -1,4 +1,4 @@
-// Gives a simulated cluster a chosen load, and measures how it copes. scenario_impl.hpp defines it.
+// Gives a simulated cluster a chosen load, and measures how it copes. scenario.cpp defines it.
 #pragma once
 
 #include "any_schedule.hpp"
@@ -68,7 +68,7 @@ struct Figures {
     Duration read_on_majority = {};  ///< The fastest majority answered that read in this time.
 };
 
-LITTLE_RAFT_NODE_TESTING_INLINE Figures run_scenario(const Scenario& scenario);
-LITTLE_RAFT_NODE_TESTING_INLINE std::string to_text(const Figures& figures);
+Figures run_scenario(const Scenario& scenario);
+std::string to_text(const Figures& figures);
 
 }  // namespace little_raft::node::detail::simulation

@@ -1,4 +1,4 @@
-// A simulated cluster that a test takes through steps of its own choice. scripted_cluster_impl.hpp
+// A simulated cluster that a test takes through steps of its own choice. scripted_cluster.cpp
 // defines it, so that the test need not compile the node.
 #pragma once
 

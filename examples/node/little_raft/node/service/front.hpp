@@ -9,7 +9,7 @@
 #include "request_headers.hpp"
 #include "routes.hpp"
 
-namespace little_raft::node::detail::web {
+namespace little_raft::node::detail::web::inline link_node_service_or_service_cpp {
 
 /// Owns the settings, the routes and the server. Its functions run in the program's thread, and
 /// run() starts the server's thread. Invariant: no route changes after run() has begun.
@@ -34,6 +34,6 @@ class Front {
     std::unique_ptr<Parts> parts_;
 };
 
-}  // namespace little_raft::node::detail::web
+}  // namespace little_raft::node::detail::web::inline link_node_service_or_service_cpp
 
 #endif  // LITTLE_RAFT_NODE_SERVICE_FRONT_HPP

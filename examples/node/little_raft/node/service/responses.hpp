@@ -3,6 +3,8 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_RESPONSES_HPP
 #define LITTLE_RAFT_NODE_SERVICE_RESPONSES_HPP
 
+#include <fmt/chrono.h>
+
 #include <boost/beast/http/status.hpp>
 
 #include "../util/unicode.hpp"
@@ -137,17 +139,9 @@ inline Response response_to_exception(bool was_submitted = false) {
     return response;
 }
 
-/// The format is that of [RFC 9110 5.6.7]. strftime would follow the program's locale.
+/// The format is that of [RFC 9110 5.6.7]. fmt ignores the program's locale.
 inline std::string http_date(std::time_t time) {
-    std::tm at{};
-    gmtime_r(&time, &at);
-    const auto name = [](std::string_view names, int place) {
-        return names.substr(3 * static_cast<std::size_t>(place), 3);
-    };
-    return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                       name("SunMonTueWedThuFriSat", at.tm_wday), at.tm_mday,
-                       name("JanFebMarAprMayJunJulAugSepOctNovDec", at.tm_mon), at.tm_year + 1900,
-                       at.tm_hour, at.tm_min, at.tm_sec);
+    return fmt::format("{:%a, %d %b %Y %T} GMT", fmt::gmtime(time));
 }
 
 /// The header forbids caching, because a cached read would not be linearizable.

@@ -2,7 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_TIMESTAMPS_HPP
 #define LITTLE_RAFT_NODE_SERVICE_TIMESTAMPS_HPP
 
-#include <fmt/format.h>
+#include <fmt/chrono.h>
 
 #include <algorithm>
 #include <chrono>
@@ -56,13 +56,9 @@ struct Timestamp {
 
     std::string text() const {
         const auto whole = static_cast<std::time_t>(seconds.count());
-        std::tm at{};
-        gmtime_r(&whole, &at);
         std::string digits = fmt::format(".{:09}", fraction.count());
         while (digits.ends_with("000")) digits.resize(digits.size() - 3);
-        return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", at.tm_year + 1900,
-                           at.tm_mon + 1, at.tm_mday, at.tm_hour, at.tm_min, at.tm_sec,
-                           digits == "." ? "" : digits);
+        return fmt::format("{:%FT%T}{}Z", fmt::gmtime(whole), digits == "." ? "" : digits);
     }
 
     /// A leap second counts as the following second, and parts of a nanosecond are dropped.

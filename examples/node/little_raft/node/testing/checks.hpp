@@ -1,4 +1,4 @@
-// The checks of a Subject. search_impl.hpp and record_files_impl.hpp define them. Every user's test
+// The checks of a Subject. The files in little_raft_node/simulation/ define them. Every user's test
 // compiles this file, so it includes nothing of the simulation.
 #ifndef LITTLE_RAFT_NODE_TESTING_CHECKS_HPP
 #define LITTLE_RAFT_NODE_TESTING_CHECKS_HPP
@@ -6,7 +6,6 @@
 #include <filesystem>
 
 #include "../util/linkage.hpp"
-#include "common/linkage.hpp"
 #include "subject/subject.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -16,17 +15,21 @@ using SimulationLinkCheck =
               testing::NodeCheckSettings, testing::NodeRecordSettings,
               testing::NodeUpgradeCheckSettings>;
 
+inline namespace link_node_testing_or_simulation_cpp {
+
 /// Tries the machine alone, and then in clusters unless it needs real files.
-LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck search(
-    const Subject& subject, const testing::NodeCheckSettings& settings, SimulationLinkCheck = {});
+testing::NodeCheck search(const Subject& subject, const testing::NodeCheckSettings& settings,
+                          SimulationLinkCheck = {});
 
-LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck write_record(
-    const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeRecordSettings& settings, SimulationLinkCheck = {});
+testing::NodeCheck write_record(const Subject& subject, const std::filesystem::path& file,
+                                const testing::NodeRecordSettings& settings,
+                                SimulationLinkCheck = {});
 
-LITTLE_RAFT_NODE_TESTING_INLINE testing::NodeCheck check_record(
-    const Subject& subject, const std::filesystem::path& file,
-    const testing::NodeUpgradeCheckSettings& settings, SimulationLinkCheck = {});
+testing::NodeCheck check_record(const Subject& subject, const std::filesystem::path& file,
+                                const testing::NodeUpgradeCheckSettings& settings,
+                                SimulationLinkCheck = {});
+
+}  // namespace link_node_testing_or_simulation_cpp
 
 }  // namespace little_raft::node::detail::simulation
 

@@ -158,9 +158,7 @@ class CertificateWatcher {
     }
 
     static std::string to_text(std::time_t time) {
-        std::tm parts{};
-        char text[32];
-        return {text, std::strftime(text, sizeof(text), "%FT%TZ", gmtime_r(&time, &parts))};
+        return fmt::format("{:%FT%TZ}", fmt::gmtime(time));
     }
 
     Options options_;

@@ -1,18 +1,12 @@
-// A function that is marked LITTLE_RAFT_NODE_INLINE has its definition in a file NAME_impl.hpp.
-// With LITTLE_RAFT_NODE_COMPILED only engine.cpp includes that file, and otherwise every user's
-// file does.
+// The boundary between users' files and the sources in little_raft_node/, which they compile once.
+// Each entry point is in an inline namespace such as link_node_compiled_or_engine_cpp, so that the
+// linker's error names the remedy if a program leaves out the source.
 #ifndef LITTLE_RAFT_NODE_LINKAGE_HPP
 #define LITTLE_RAFT_NODE_LINKAGE_HPP
 
 #include <cstddef>
 
 #include "little_raft.hpp"
-
-#ifdef LITTLE_RAFT_NODE_COMPILED
-#define LITTLE_RAFT_NODE_INLINE
-#else
-#define LITTLE_RAFT_NODE_INLINE inline
-#endif
 
 namespace little_raft::node::detail {
 

@@ -2,6 +2,7 @@
 #ifndef LITTLE_RAFT_NODE_LOGGER_HPP
 #define LITTLE_RAFT_NODE_LOGGER_HPP
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <chrono>
@@ -39,11 +40,8 @@ inline constexpr const char* level_names[] = {"debug", "info", "warning", "error
 inline std::string event_line(const Event& event) {
     std::timespec now{};
     std::timespec_get(&now, TIME_UTC);
-    std::tm parts{};
-    char time[32];
-    std::strftime(time, sizeof(time), "%FT%T", gmtime_r(&now.tv_sec, &parts));
-    return fmt::format("{}.{:03}Z {} {}\n", time, now.tv_nsec / 1'000'000, level_names[event.level],
-                       event.text);
+    return fmt::format("{:%FT%T}.{:03}Z {} {}\n", fmt::gmtime(now.tv_sec), now.tv_nsec / 1'000'000,
+                       level_names[event.level], event.text);
 }
 
 }  // namespace detail

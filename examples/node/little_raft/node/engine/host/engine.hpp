@@ -1,6 +1,5 @@
-// All of a Node that does not depend on the user's types. engine_impl.hpp defines it: inline, or
-// with LITTLE_RAFT_NODE_COMPILED once, in engine.cpp. Users' files then include no Asio and no
-// OpenSSL.
+// All of a Node that does not depend on the user's types. little_raft_node/engine.cpp defines it,
+// so users' files include no Asio and no OpenSSL.
 #ifndef LITTLE_RAFT_NODE_ENGINE_HPP
 #define LITTLE_RAFT_NODE_ENGINE_HPP
 
@@ -14,7 +13,7 @@ namespace asio {
 class io_context;
 }
 
-namespace little_raft::node::detail {
+namespace little_raft::node::detail::inline link_node_compiled_or_engine_cpp {
 
 class Engine {
     using LinkCheck = detail::LinkCheck<NodeOptions, NodeStatus, NodeApplyContext, NodeError,
@@ -22,32 +21,28 @@ class Engine {
 
  public:
     /// Takes the place of print_event, so that a stalled standard error does not block the loop.
-    LITTLE_RAFT_NODE_INLINE static EventHook make_printing_hook();
+    static EventHook make_printing_hook();
 
     /// Without `io` it has a loop and a thread of its own. It keeps `machine` alive as long as the
     /// replica.
-    LITTLE_RAFT_NODE_INLINE Engine(const NodeOptions& options, const Service& service,
-                                   asio::io_context* io, std::shared_ptr<void> machine = {},
-                                   LinkCheck = {});
-    LITTLE_RAFT_NODE_INLINE ~Engine();
+    Engine(const NodeOptions& options, const Service& service, asio::io_context* io,
+           std::shared_ptr<void> machine = {}, LinkCheck = {});
+    ~Engine();
 
-    LITTLE_RAFT_NODE_INLINE void ask(Call&& call);
-    LITTLE_RAFT_NODE_INLINE NodeStatus status() const;
-    LITTLE_RAFT_NODE_INLINE void export_metrics(std::function<std::string()> hook);
-    LITTLE_RAFT_NODE_INLINE int wait();
+    void ask(Call&& call);
+    NodeStatus status() const;
+    void export_metrics(std::function<std::string()> hook);
+    int wait();
     /// The first step of the destructor: all calls end, and later ones fail at once. False: this is
     /// one of the node's threads, which cannot wait for the others.
-    LITTLE_RAFT_NODE_INLINE bool shut_down();
+    bool shut_down();
     /// As shut_down(), but the replica ends after the present turn, without a handover.
     /// For a loop with a thread of its own. Throws if that thread is the caller.
-    LITTLE_RAFT_NODE_INLINE void halt();
+    void halt();
 
-    LITTLE_RAFT_NODE_INLINE static std::string recover(const NodeOptions& given,
-                                                       const Service& service, LinkCheck = {});
-    LITTLE_RAFT_NODE_INLINE static std::string import_data(const NodeOptions& given,
-                                                           const Service& service,
-                                                           const std::function<void()>& fill,
-                                                           LinkCheck = {});
+    static std::string recover(const NodeOptions& given, const Service& service, LinkCheck = {});
+    static std::string import_data(const NodeOptions& given, const Service& service,
+                                   const std::function<void()>& fill, LinkCheck = {});
 
  private:
     struct Parts;
@@ -57,6 +52,6 @@ class Engine {
     Parts* parts_ = nullptr;
 };
 
-}  // namespace little_raft::node::detail
+}  // namespace little_raft::node::detail::inline link_node_compiled_or_engine_cpp
 
 #endif  // LITTLE_RAFT_NODE_ENGINE_HPP

@@ -1,8 +1,7 @@
 // Runs an idle cluster, and takes its IdleFigures.
-#pragma once
+#include "idleness.hpp"
 
 #include "counter_subject.hpp"
-#include "idleness.hpp"
 #include "little_raft/node/testing/world/simulated_cluster.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -169,8 +168,7 @@ class IdleRun {
     IdleFigures figures_;
 };
 
-// NOLINTNEXTLINE(misc-definitions-in-headers): it is inline, or one source file includes it.
-LITTLE_RAFT_NODE_TESTING_INLINE IdleFigures run_idle_cluster(Setup setup) {
+IdleFigures run_idle_cluster(Setup setup) {
     setup.uses_time = true;
     return IdleRun(setup).run();
 }

@@ -1,7 +1,6 @@
 // Adds loads, upgrades and stragglers to the steps that check_node knows.
-#pragma once
-
 #include "any_schedule.hpp"
+
 #include "little_raft/node/testing/steps/schedule_run.hpp"
 #include "loaded_run.hpp"
 #include "straggler.hpp"
@@ -21,18 +20,13 @@ inline bool take_any_steps(SimulatedCluster& cluster, const Schedule& schedule) 
     });
 }
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
-LITTLE_RAFT_NODE_TESTING_INLINE RunResult run_schedule(const Subject& subject,
-                                                       const Schedule& schedule, bool is_verbose) {
+RunResult run_schedule(const Subject& subject, const Schedule& schedule, bool is_verbose) {
     return run_schedule(take_any_steps, subject, schedule, is_verbose);
 }
 
-LITTLE_RAFT_NODE_TESTING_INLINE std::string shrink_and_describe(const Subject& subject,
-                                                                const Schedule& schedule,
-                                                                const RunResult& failure,
-                                                                Duration shrink_time) {
+std::string shrink_and_describe(const Subject& subject, const Schedule& schedule,
+                                const RunResult& failure, Duration shrink_time) {
     return shrink_and_describe(take_any_steps, subject, schedule, failure, shrink_time);
 }
-// NOLINTEND(misc-definitions-in-headers)
 
 }  // namespace little_raft::node::detail::simulation

@@ -1,10 +1,9 @@
 // Runs a Scenario, and sums up its calls.
-#pragma once
+#include "scenario.hpp"
 
 #include <fmt/ranges.h>
 
 #include "counter_subject.hpp"
-#include "scenario.hpp"
 #include "steady_clients.hpp"
 
 namespace little_raft::node::detail::simulation {
@@ -177,12 +176,9 @@ inline std::string to_text(const LoadFigures& load) {
         fmt::join(load.answered_by_second, " "), fmt::join(slowest, " "));
 }
 
-// NOLINTBEGIN(misc-definitions-in-headers): they are inline, or only one source file includes them.
-LITTLE_RAFT_NODE_TESTING_INLINE Figures run_scenario(const Scenario& scenario) {
-    return ScenarioRun(scenario).run();
-}
+Figures run_scenario(const Scenario& scenario) { return ScenarioRun(scenario).run(); }
 
-LITTLE_RAFT_NODE_TESTING_INLINE std::string to_text(const Figures& figures) {
+std::string to_text(const Figures& figures) {
     std::string text;
     if (!figures.broken_law.empty()) text = "Invariant violated: " + figures.broken_law + "\n";
     for (const LoadFigures& load : figures.loads) text += to_text(load);
@@ -197,6 +193,5 @@ LITTLE_RAFT_NODE_TESTING_INLINE std::string to_text(const Figures& figures) {
                       in_milliseconds(figures.read_afterwards),
                       in_milliseconds(figures.read_on_majority));
 }
-// NOLINTEND(misc-definitions-in-headers)
 
 }  // namespace little_raft::node::detail::simulation

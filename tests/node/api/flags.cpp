@@ -1,5 +1,5 @@
 // The text of --help shows the program's own defaults.
-#include "little_raft/node/api/usage.hpp"
+#include "little_raft/node/api/flags.hpp"
 
 #include <doctest/doctest.h>
 
@@ -27,11 +27,10 @@ TEST_CASE("help_shows_each_default_in_the_line_of_its_option") {
 }
 
 TEST_CASE("help_shows_own_defaults") {
-    CHECK(node::detail::usage_with({}) == node::detail::usage);
     const std::string help = node::detail::usage_with(
         {.directory = "/data (new)", .cluster = "tasks", .timeout = 3s, .snapshot_every = 7});
     for (const char* part : {"data directory (/data (new))\n", "the same on all replicas (tasks)\n",
-                             "of a command or a read (3000)\n", "snapshots (7); 0: never\n"})
+                             "of a command or a read (3000)\n", "or 0 for never (7)\n"})
         CHECK_MESSAGE(help.find(part) != help.npos, part);
 }
 

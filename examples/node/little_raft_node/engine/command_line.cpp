@@ -1,15 +1,13 @@
 // What node_options does with a command line: --help, --version, --admin and the program's flags.
 // This runs in the caller's thread before the node starts, and may exit the process.
-#ifndef LITTLE_RAFT_NODE_COMMAND_LINE_IMPL_HPP
-#define LITTLE_RAFT_NODE_COMMAND_LINE_IMPL_HPP
+// ../engine.cpp includes this file, so do not compile it separately.
+#include "../../little_raft/node/api/flags.hpp"
+#include "../../little_raft/node/operations/admin_client.hpp"
+#include "../../little_raft/node/util/process.hpp"
 
-#include "command_line.hpp"
+namespace little_raft::node::detail {
 
-namespace little_raft {
-
-namespace node::detail {
-
-inline void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
+static void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
     for (const NodeProgramFlag& flag : own.flags) {
         require(flag.usage.starts_with("--"), "'" + flag.usage + "' must begin with --");
         const bool takes_text = std::holds_alternative<std::string*>(flag.value) ||
@@ -23,7 +21,7 @@ inline void take_own_flags(CommandLine& line, const NodeProgramOptions& own) {
 /// Exits after --admin. Of a replica's options, only --dir and --change-timeout count then, so
 /// --admin can be added to that command line. Unknown options are refused, or `add ID ADDRESS
 /// --learner` would add a voter.
-inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, NodeOptions options) {
+static void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, NodeOptions options) {
     std::vector<std::string> words;
     line.take("--admin", words);
     if (words.empty()) return;
@@ -42,46 +40,36 @@ inline void maybe_run_admin(CommandLine line, const NodeProgramOptions& own, Nod
     std::exit(AdminClient(options.program, as_json).run(options.directory, words, timeout));
 }
 
-}  // namespace node::detail
-
-// NOLINTBEGIN(misc-definitions-in-headers): it is inline, or engine.cpp alone includes it.
-LITTLE_RAFT_NODE_INLINE NodeOptions node::detail::read_command_line(int argc,
-                                                                    const char* const* argv,
-                                                                    NodeOptions options,
-                                                                    const NodeProgramOptions& own,
-                                                                    OptionsLinkCheck) {
-    node::detail::end_at_signals_as_process_one();
+NodeOptions link_node_compiled_or_engine_cpp::read_command_line(int argc, const char* const* argv,
+                                                                NodeOptions options,
+                                                                const NodeProgramOptions& own,
+                                                                OptionsLinkCheck) {
+    end_at_signals_as_process_one();
     options.program = argc > 0 ? argv[0] : "node";
     std::vector<std::string> words;
     for (int i = 1; i < argc && argv[i] != std::string_view("--"); ++i) {
         words.emplace_back(argv[i]);
-        if (node::detail::has_flag(own, words.back())) continue;
+        if (has_flag(own, words.back())) continue;
         if (words.back() == "--version") {
             fmt::print("little_raft {}\n", LITTLE_RAFT_VERSION);
             std::exit(0);
         }
         if (words.back() != "--help" && words.back() != "-h") continue;
-        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(),
-                   node::detail::usage_with(options));
+        fmt::print("Usage: {} OPTION...\n{}{}", options.program, own.help(), usage_with(options));
         std::exit(0);
     }
     try {
-        node::detail::CommandLine line(words, own);
-        if (!node::detail::has_flag(own, "--admin"))
-            node::detail::maybe_run_admin(line, own, options);
+        CommandLine line(words, own);
+        if (!has_flag(own, "--admin")) maybe_run_admin(line, own, options);
         line.use_environment(own.environment_prefix);
-        node::detail::take_own_flags(line, own);
-        node::detail::take_options(std::move(line), options);
+        take_own_flags(line, own);
+        take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
-        if (!node::detail::is_about_unavailable_file(mistake))
-            node::detail::exit_for_mistake(options.program, mistake.what());
+        if (!is_about_unavailable_file(mistake)) exit_for_mistake(options.program, mistake.what());
         fmt::print(stderr, "{}: {}\n", options.program, mistake.what());
         std::exit(1);
     }
     return options;
 }
-// NOLINTEND(misc-definitions-in-headers)
 
-}  // namespace little_raft
-
-#endif  // LITTLE_RAFT_NODE_COMMAND_LINE_IMPL_HPP
+}  // namespace little_raft::node::detail

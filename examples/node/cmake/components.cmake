@@ -1,0 +1,18 @@
+# The components `node`, `node_http`, `node_service`, `node_rocksdb` and `node_sqlite` of the installed package.
+include("${CMAKE_CURRENT_LIST_DIR}/dependencies.cmake")
+include("${CMAKE_CURRENT_LIST_DIR}/targets.cmake")
+if(NOT little_raft_node_missing)
+    include("${CMAKE_CURRENT_LIST_DIR}/little_raft-node-targets.cmake")
+    foreach(little_raft_part IN ITEMS compiled testing)
+        little_raft_add_node_part(little_raft_why ${little_raft_part} "${little_raft_include_dir}/little_raft_node")
+    endforeach()
+endif()
+string(COMPARE EQUAL "${little_raft_node_missing}" "" little_raft_node_FOUND)
+
+foreach(little_raft_component IN LISTS little_raft_node_components)
+    set(little_raft_why "${little_raft_node_missing}")
+    if(NOT little_raft_why AND little_raft_component MATCHES "^node_(.+)")
+        little_raft_add_node_part(little_raft_why ${CMAKE_MATCH_1} "${little_raft_include_dir}/little_raft_node")
+    endif()
+    little_raft_report_component(${little_raft_component} "${little_raft_why}")
+endforeach()

@@ -1,0 +1,11 @@
+# A program that imports the module, from the checkout in LITTLE_RAFT or else from an installation.
+cmake_minimum_required(VERSION 4.4)
+project(consumer CXX)
+if(LITTLE_RAFT)
+    set(LITTLE_RAFT_MODULE ON)
+    add_subdirectory("${LITTLE_RAFT}" little_raft)
+else()
+    find_package(little_raft REQUIRED COMPONENTS module)
+endif()
+add_executable(consumer "${PROGRAM}")
+target_link_libraries(consumer PRIVATE little_raft::module)
