@@ -18,7 +18,7 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     # The instruction counts in tests/bench were recorded with Debian 12's libraries.
     container:
       image: debian:12
@@ -32,7 +32,7 @@ jobs:
       - name: Install what the actions need
         run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
 
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # The tests build earlier releases from the history.
           persist-credentials: false
@@ -49,7 +49,7 @@ jobs:
         run: tests/build/toolchain >>"$GITHUB_PATH"
 
       - name: Restore the compiler cache
-        uses: actions/cache/restore@v5
+        uses: actions/cache/restore@v6
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
@@ -63,14 +63,14 @@ jobs:
 
       - name: Save the compiler cache
         if: ${{ !cancelled() && inputs.job == 'all' }} # A cache for each nightly job would exceed GitHub's quota.
-        uses: actions/cache/save@v5
+        uses: actions/cache/save@v6
         with:
           path: ${{ env.CCACHE_DIR }}
           key: ccache-${{ github.run_id }}-${{ github.run_attempt }}
 
       - name: Keep the logs and timelines of a failure
         if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ inputs.job }}
           include-hidden-files: true

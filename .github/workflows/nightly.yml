@@ -10,11 +10,11 @@ permissions:
 
 jobs:
   list:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
 

@@ -11,18 +11,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        system: [windows-2025, macos-15]
+        system: [windows-2025, macos-26]
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     defaults:
       run:
         shell: bash
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
 
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           repository: microsoft/vcpkg
           path: .build/vcpkg

@@ -7,12 +7,12 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ubuntu-26.04
     timeout-minutes: 15
     env:
       LITTLE_RAFT_TIMELINE_DIR: ${{ github.workspace }}/timelines
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
 
       - uses: mamba-org/setup-micromamba@v3
         with:
@@ -39,7 +39,7 @@ jobs:
 
       - name: Keep the timeline of a failure
         if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: timelines
           path: ${{ env.LITTLE_RAFT_TIMELINE_DIR }}
