@@ -1,9 +1,9 @@
 # Compiling little_raft's engine takes about 2.4 GB of memory, so give the builder at least 4 GB. It needs BuildKit, which is
 # the default since Docker 23.
 FROM debian:12-slim AS build
-RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates ccache git libc6-dev make \
+RUN apt-get update && apt-get install -y --no-install-recommends binutils ca-certificates ccache git libc6-dev make \
     libasio-dev libssl-dev libfmt-dev libboost-dev nlohmann-json3-dev doctest-dev
-# Debian's GCC and CMake are too old. The compiler's options let it use Debian's libraries.
+# Debian's GCC and CMake are too old. The compiler's options let it use Debian's libraries, and ar comes from binutils.
 COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 RUN micromamba create -y -p /opt/gcc -c conda-forge gxx=16 && micromamba create -y -p /opt/cmake -c conda-forge cmake=4.4
 ENV PATH=/opt/cmake/bin:$PATH
