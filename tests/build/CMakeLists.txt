@@ -27,5 +27,6 @@ little_raft_add_script(alone builds tests/build/alone)
 
 little_raft_add_script(consumers packaging tests/build/consumers/run)
 little_raft_add_script(own-packages packaging tests/build/consumers/own_packages)
+little_raft_add_script(image packaging tests/build/consumers/image.py)
 little_raft_add_script(packages packaging tests/build/packages)
 little_raft_add_setup(packaging "${CMAKE_CURRENT_SOURCE_DIR}/need" clang++-22 meson deb:dpkg-dev deb:file deb:git deb:make)
