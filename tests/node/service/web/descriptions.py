@@ -114,7 +114,8 @@ def test_typescript():
     os.symlink(MODULES, "node_modules")
     shutil.copy(HERE / "client.mts", ".")
     run([MODULES / ".bin/openapi-typescript", "openapi.json", "-o", "jobs.d.ts"])
-    run([MODULES / ".bin/tsc", "--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022", "client.mts"])
+    compiler = MODULES / "typescript-latest/bin/tsc"  # The package typescript is version 5, which openapi-typescript requires.
+    run([compiler, "--strict", "--skipLibCheck", "--module", "nodenext", "--target", "es2022", "client.mts"])
     assert set(run(["node", "--no-warnings", "client.mjs", f"http://{HOST}:8000", TOKEN]).splitlines()) == api.uncalled
 
 
