@@ -40,7 +40,7 @@ endif()
 add_executable(little_raft_kv_server kv_server.cpp)
 set_target_properties(little_raft_kv_server PROPERTIES OUTPUT_NAME kv_server CXX_STANDARD 23)
 target_compile_options(little_raft_kv_server PRIVATE ${little_raft_warnings}
-                       # At -O3, g++ 12 takes what a std::variant does not hold for uninitialized.
+                       # When g++ inlines the move of a message, it warns about the alternatives that the variant does not hold.
                        "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
 target_include_directories(little_raft_kv_server SYSTEM PRIVATE
                            "${little_raft_asio_dir}" "${little_raft_boost_dir}"

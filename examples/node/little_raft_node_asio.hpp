@@ -12,11 +12,6 @@
 #ifndef LITTLE_RAFT_NODE_ASIO_HPP
 #define LITTLE_RAFT_NODE_ASIO_HPP
 
-// Safety: g++ 12 destroys the members of a temporary within a co_await expression twice.
-#if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 16
-#error "little_raft: this header needs GCC 16 or later"
-#endif
-
 #include "little_raft/node/util/requirements.hpp"
 // The other includes must follow that check.
 #include <asio/async_result.hpp>

@@ -1,5 +1,4 @@
-// What a cluster holds does not grow while it is partitioned and a disk hangs, however long. (It is
-// optimized, and warnings are errors: with such types g++ 12 once warned of what answer() moved.)
+// What a cluster holds does not grow while it is partitioned and a disk hangs, however long.
 //
 // Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>

@@ -58,19 +58,16 @@ class SnapshotAdapter {
 
     /// Returns the snapshot's size once the save has succeeded.
     std::optional<std::uint64_t> sync_snapshot() {
-        bool is_saved = false;
+        std::optional<std::uint64_t> size;
         attempt_to_save([&] {
-            // Safety: declared in here. If it were assigned instead, g++ 12 would optimize its
-            // initial value away, and a snapshot that failed could count as saved.
-            const std::optional<std::uint64_t> size = machine().take_saved_size();
+            size = machine().take_saved_size();
             if (!size) return;
             failures_.on_success();
             facts_ = {.size = *size,
                       .replay_steps = facts_.replay_steps - being_saved_.replay_steps,
                       .migrations = facts_.migrations - being_saved_.migrations};
-            is_saved = true;
         });
-        return is_saved ? std::optional(facts_.size) : std::nullopt;
+        return size;
     }
 
     bool has_raft_snapshot_failed() { return failures_.take(); }
