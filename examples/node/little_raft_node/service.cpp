@@ -5,6 +5,7 @@
 #include "../little_raft/node/service/conversion_check.hpp"
 #include "../little_raft/node/service/front.hpp"
 #include "../little_raft/node/service/server.hpp"
+#include "../little_raft/node/util/process.hpp"
 #include "../little_raft_node_http.hpp"
 
 std::string little_raft::NodeRequestHeaders::get(std::string_view name) const {
