@@ -1,11 +1,13 @@
-// A node with one of the ledgers: first, second, adapter, table, or failing_table, which cannot
-// save a snapshot. The rolling upgrades also compile it against the last release. Its requests are:
+// A node with one of the ledgers: first, second, adapter, table, failing_table, which cannot save a
+// snapshot, or wrong_second, which computes other results. The rolling upgrades also compile it
+// against the last release. Its requests are:
 //     note N [KEY]   the command that the second version adds
 //     fenced N       a put in the last term in which this process was the leader
 //     arm N          a timer that is due after N milliseconds
 //     fill N         a command of N bytes, marked with frees_room
 //     rest           the state apart from its lines
 //     report         the alarms in status()
+//     outvoted       yes or no
 #include "ledger.hpp"
 
 #include <condition_variable>
@@ -56,6 +58,7 @@ Reply reply(lr::Node<M>& node, const Request& request) {
         return node.submit(Fill{std::string(std::size_t(n), 'x')}, {.frees_room = true}).get();
     if (verb == "rest") return node.read(&M::rest).get();
     if (verb == "report") return report(node.status());
+    if (verb == "outvoted") return node.status().is_outvoted ? "yes" : "no";
     return std::nullopt;
 }
 
@@ -71,7 +74,8 @@ int main(int argc, char** argv) {
     std::string machine;
     const lr::NodeOptions options = options_of(argc, argv, machine);
     checkpoints_fail = machine == "failing_table";
+    spoils_lines = machine == "wrong_second";
     if (machine == "first") return run<FirstLedger>(options);
     if (machine == "adapter") return run<AdapterLedger>(options);
-    return machine == "second" ? run<SecondLedger>(options) : run<Table>(options);
+    return machine.ends_with("second") ? run<SecondLedger>(options) : run<Table>(options);
 }

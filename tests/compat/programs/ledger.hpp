@@ -30,11 +30,13 @@ inline Moment moment_of(const Context& context) {
     return std::chrono::floor<Moment::duration>(context.time);
 }
 
+inline bool spoils_lines = false;
+
 inline std::string line_of(int n, const std::string& what, const Context& context) {
     if (what == "timer" && n == -1) throw little_raft::ReplicaFault("as asked");
-    return std::to_string(n) + "/" + what + "/" + std::to_string(context.version) + "/" +
-           std::to_string(context.number) + "/" + std::to_string(context.term.value) + "/" +
-           std::string(context.cluster) + "/" +
+    return std::to_string(n) + "/" + what + (spoils_lines ? "!/" : "/") +
+           std::to_string(context.version) + "/" + std::to_string(context.number) + "/" +
+           std::to_string(context.term.value) + "/" + std::string(context.cluster) + "/" +
            std::to_string(moment_of(context).time_since_epoch().count());
 }
 

@@ -1,4 +1,6 @@
-"""Checks the archives of the manual's auction, and of the example stores."""
+"""Checks the archives of the manual's auction, of programs/book.cpp, and of the example stores."""
+import shutil
+
 from harness import PORT, reserve_network
 from releases import MINIMUM
 from replicas import LineReplica, expect, finish
@@ -12,6 +14,29 @@ def auction(program, members):
         said = finish(*program, mode, *bids)
         expect("the bids on both replicas", said.splitlines(), [f"{item} {amount}" for item, amount in bids.items()] * 2)
         bids["new"] = 7
+
+
+def auction_without_own_snapshot(program):
+    """The storage has a copy of the snapshot that the state machine has saved."""
+    shutil.rmtree("replica1/state")
+    auction(program, "fixed")
+
+
+def book(program):
+    """Another replica's id is refused, and so are types that would misread the log or the snapshot."""
+    for name, stored in expected().items():
+        def run(*requests):
+            return finish(*program, name, name, 5, *requests).splitlines()
+
+        finish(*program, name, copy_of(name, "other_id"), 6, "list", fails=True)
+        for other in ("other_log", "other_snapshot") if name == "typed" else ():
+            finish(*program, other, copy_of(name, other), 5, fails=True)
+        lines, (requests, answers) = stored["lines"], zip(*stored["requests"])
+        for client in (stored["sessions"] + 1, stored["sessions"] + 2):
+            expect(f"the answers in {name}", run(*requests), list(answers))
+            expect(f"the lines in {name}", run("list")[0].split()[1:], lines)
+            lines = [*lines, f"{len(lines) + 1}/ann/1"]
+            expect("a new client", run("open 100", f"deposit {client} 1 1", "snapshot"), [str(client), lines[-1], "ok"])
 
 
 def store(program):

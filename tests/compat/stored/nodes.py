@@ -191,6 +191,53 @@ def alarms(program):
     check(program, stored["recovered"], {5: "recovered"})
 
 
+def check_stored_hold(program, lines):
+    for _ in range(2):
+        node = start(program, {4: "held"})[4].await_ready(MINIMUM.node)
+        expect("the lines under the hold", node.lines(), lines)
+        time.sleep(3)  # Without the hold, the leader raises the version at once.
+        lines = [*lines, node.ask("put 1")]
+        expect("the version of a write", lines[-1].split("/")[:3], ["1", "put", "1"])
+        node.stop()
+    node = start(program, {4: "held"})[4].await_ready(MINIMUM.node)
+    node.admin("release-version")
+    soon("the migration", lambda: node.ask("rest").split()[0], "schema=2")
+    node.stop()
+
+
+def check_first_start(program):
+    placed = copy_of("new", "placed")
+    (placed / "state").mkdir(exist_ok=True)
+    (placed / "state/notes.txt").write_text("This file is not replicated.\n")
+    finish(*program, "--id", 5, "--dir", placed, fails=True)
+    node = start(program, {5: "new"})[5].await_ready(MINIMUM.node)
+    expect("the first write", kind(node.ask("put 1")), "done")
+    node.stop()
+
+
+def marks(program):
+    """Replica 3 is outvoted, and `recovered` is a copy of replica 2 after --alone."""
+    stored = expected()
+    check_stored_hold(program, stored["held"])
+    check_first_start(machine(program, "table"))
+
+    node = start(machine(program, "wrong_second"), {3: copy_of("3", "wrong")})[3]
+    soon("the mark of the outvoted replica", lambda: node.ask("outvoted"), "yes")
+    node.stop()
+
+    old = start(program, {1: "1", 3: "3"})
+    soon("the mark, after a replay with the majority's results", lambda: old[3].ask("outvoted"), "no")
+    for node in old.values():
+        expect(f"the lines in {node.name}", node.await_ready(MINIMUM.node).lines(), stored["lines"])
+    recovered = start(program, {2: "recovered"})[2]
+    soon("the recovered replica's refusal while its old cluster runs", lambda: kind(recovered.ask("list")), "not_done")
+    for node in old.values():
+        node.stop()
+    soon("the lines of the recovered replica", lambda: recovered.ask("list").split(), ["lines", *stored["lines"]])
+    expect("a write", kind(recovered.ask("put 1")), "done")
+    recovered.stop()
+
+
 def imported(program):
     """The imported lines are in no log, and must still reach a new member."""
     for name, stored in expected().items():
