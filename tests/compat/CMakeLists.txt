@@ -1,4 +1,4 @@
-set(last_release 0a364e9f)
+set(last_release 2de22190)
 
 # The programs that open stored data, with what each needs.
 set(libraries_of_all_types little_raft::node_compiled)
@@ -7,9 +7,10 @@ set(libraries_of_colours little_raft::node_compiled little_raft::node_sqlite)
 set(libraries_of_ledger little_raft::node_compiled little_raft::node_sqlite)
 set(libraries_of_notes little_raft::node_service little_raft::node_sqlite little_raft::node_rocksdb)
 set(libraries_of_receipts little_raft::node_compiled)
-set(programs all_types auction bank colours file_storage ledger receipts)
+set(libraries_of_shop ${libraries_of_notes})
+set(programs all_types auction bank book colours file_storage ledger receipts)
 if(TARGET little_raft::node_rocksdb)
-    list(APPEND programs notes)
+    list(APPEND programs notes shop)
 endif()
 foreach(program IN LISTS programs)
     add_executable(compat_${program} EXCLUDE_FROM_ALL programs/${program}.cpp)
@@ -24,10 +25,10 @@ function(little_raft_add_stored_data_test name program)
     endif()
 endfunction()
 
-foreach(program IN ITEMS all_types auction file_storage ledger)
+foreach(program IN ITEMS all_types auction book file_storage ledger)
     little_raft_add_stored_data_test(${program} compat_${program})
 endforeach()
-foreach(program IN ITEMS bank colours notes receipts) # These are slow to compile, and no other test needs them.
+foreach(program IN ITEMS bank colours notes receipts shop) # These are slow to compile, and no other test needs them.
     little_raft_add_stored_data_test(${program} compat_${program} nightly_only)
 endforeach()
 foreach(program IN ITEMS kv_server rocks_store sqlite_store)
@@ -66,7 +67,7 @@ target_link_libraries(released_ledger PRIVATE released_node)
 
 add_executable(released_kv_server EXCLUDE_FROM_ALL "${released}/examples/kv/kv_server.cpp")
 target_include_directories(released_kv_server PRIVATE "${released}/examples/node" "${LUA_INCLUDE_DIR}")
-target_compile_definitions(released_kv_server PRIVATE KV_WITHOUT_HTTP)
+target_compile_features(released_kv_server PRIVATE cxx_std_23)
 target_link_libraries(released_kv_server PRIVATE released_header OpenSSL::SSL SQLite3::SQLite3 spdlog::spdlog ${LUA_LIBRARIES})
 
 # Both headers are linked into one program, so the released one gets another namespace.
@@ -77,20 +78,17 @@ add_executable(compat_header EXCLUDE_FROM_ALL upgrades/header.cpp upgrades/heade
 target_compile_definitions(compat_header PRIVATE START_SERVER=start_present)
 target_link_libraries(compat_header PRIVATE little_raft_test_settings released_server)
 foreach(target IN ITEMS released_server compat_header)
-    target_compile_definitions(${target} PRIVATE "ENCODING=\"${released}/examples/encoding.hpp\"")
+    target_compile_definitions(${target} PRIVATE "ENCODING=\"${released}/examples/addons/little_raft_encoding.hpp\"")
 endforeach()
 little_raft_add_test(upgrade.header upgrade upgrades/header.cpp DEPENDS compat_header COMMAND compat_header)
 
-# Adds the test upgrade.SCRIPT_SUBJECT, which runs SCRIPT_upgrade.py.
-function(little_raft_add_upgrade_test script subject old new)
-    little_raft_add_test(upgrade.${script}_${subject} upgrade ${script}_upgrade.py WAITS DEPENDS ${old} ${new}
-                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/${script}_upgrade.py" ${subject}
+function(little_raft_add_rolling_upgrade subject old new)
+    little_raft_add_test(upgrade.rolling_${subject} upgrade rolling_upgrade.py WAITS LABELS ${ARGN} DEPENDS ${old} ${new}
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/rolling_upgrade.py" ${subject}
                                  $<TARGET_FILE:${old}> $<TARGET_FILE:${new}>)
 endfunction()
 
-foreach(script IN ITEMS rolling held)
-    little_raft_add_upgrade_test(${script} memory released_ledger compat_ledger)
-    little_raft_add_upgrade_test(${script} kv released_kv_server little_raft_kv_server)
-endforeach()
-little_raft_add_upgrade_test(rolling sqlite released_ledger compat_ledger)
-little_raft_add_upgrade_test(rolling adapter released_ledger compat_ledger)
+little_raft_add_rolling_upgrade(memory released_ledger compat_ledger)
+little_raft_add_rolling_upgrade(kv released_kv_server little_raft_kv_server)
+little_raft_add_rolling_upgrade(sqlite released_ledger compat_ledger nightly_only)
+little_raft_add_rolling_upgrade(adapter released_ledger compat_ledger nightly_only)

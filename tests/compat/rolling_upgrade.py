@@ -7,17 +7,18 @@ import os
 import sys
 
 from harness import scratch_directory
-from releases import LATEST, RELEASED
+from releases import LATEST, MINIMUM, RELEASED
 from replicas import expect
 from upgrades.clusters import REPLICAS, start_cluster, version_of
 
 SUBJECT = sys.argv[1]
 OLD, NEW = map(os.path.abspath, sys.argv[2:])
-OLD_VERSION, NEW_VERSION = version_of(SUBJECT, RELEASED), version_of(SUBJECT, LATEST)
+IS_HELD = SUBJECT == "adapter"  # Its rules depend on the cluster version, so the old program holds the lowest one.
+OLD_VERSION, NEW_VERSION = version_of(SUBJECT, MINIMUM if IS_HELD else RELEASED), version_of(SUBJECT, LATEST)
 
 
 def mixed_cluster(cluster):
-    """A member with the old program holds the cluster version back, without any option."""
+    """A member with the old program holds the cluster version back, although the new program has no option for that."""
     cluster.replace(1, NEW, "stop")
     cluster.lead(2, follower=1, newcomer=NEW)
     cluster.lead(1, follower=3, newcomer=OLD)
@@ -26,18 +27,16 @@ def mixed_cluster(cluster):
 
 
 def retries_across_releases(cluster):
-    """Only the new program stores a digest of the command with a key, and the old one drops it from its snapshots."""
+    """Each release recognizes retries and reused keys from the digests that the other has logged, or saved in a snapshot."""
     if SUBJECT == "kv":
         return
-    of_new, of_old = cluster.write_both_ways(1), cluster.write_both_ways(2)
-    cluster.expect_retries(of_new + of_old, 1)
-    cluster.expect_refused_reuse(of_new, 1)
+    writes = cluster.write_both_ways(1) + cluster.write_both_ways(2)
     for program in (OLD, NEW):
-        for replica in (2, 1):
+        for replica in (1, 2):
+            cluster.expect_retries(writes, replica)
             cluster.running[replica].administer("snapshot")
         cluster.replace(1, program, "stop")
-        for replica in (1, 2):
-            cluster.expect_retries(of_new + of_old, replica)
+        cluster.expect_retries(writes, 1)
 
 
 def held_upgrade_and_rollback(cluster):
@@ -58,7 +57,6 @@ def final_upgrade(cluster):
     if SUBJECT != "kv":
         writes = cluster.write_both_ways(1)
         cluster.replace(2, NEW, "kill")
-        cluster.expect_refused_reuse(writes, 2)
         cluster.expect_retries(writes, 2)
     if NEW_VERSION > OLD_VERSION:
         cluster.take_down(3, "kill")
@@ -81,7 +79,7 @@ def rollback_by_restore(cluster, state):
 
 
 with scratch_directory():
-    cluster = start_cluster(SUBJECT, OLD)
+    cluster = start_cluster(SUBJECT, OLD, ("--cluster-version-max", OLD_VERSION) if IS_HELD else ())
     cluster.await_version(OLD_VERSION)
     cluster.begin_load()
     for step in (mixed_cluster, retries_across_releases, held_upgrade_and_rollback, final_upgrade):

@@ -45,37 +45,25 @@ bool has_value(std::future<std::uint64_t> answer) {
     }
 }
 
-/// Calls `done(succeeded)`, by the cheapest form that this version of the node has.
-void submit(auto& node, const Counter::Command& command, auto done) {
-    const auto handler = [done](auto result) { done(result.has_value()); };
-    if constexpr (requires { node.submit_then(command, handler); })
-        node.submit_then(command, handler);
-    else
-        node.submit(command, [done](auto answer) { done(has_value(std::move(answer))); });
+/// Calls `done(succeeded)`.
+void submit(Node& node, const Counter::Command& command, auto done) {
+    node.submit_then(command, [done](auto result) { done(result.has_value()); });
 }
 
-void read(auto& node, auto done) {
-    const auto handler = [done](auto result) { done(result.has_value()); };
-    if constexpr (requires { node.read_then(sum_of, handler); })
-        node.read_then(sum_of, handler);
-    else
-        node.read(sum_of, [done](auto answer) { done(has_value(std::move(answer))); });
+void read(Node& node, auto done) {
+    node.read_then(sum_of, [done](auto result) { done(result.has_value()); });
 }
 
-/// Each looks up a name of its own, as a long poll would. False: this version has no watches.
-bool watch([[maybe_unused]] auto& node, std::size_t count) {
+/// Each looks up a name of its own, as a long poll would.
+bool watch(Node& node, std::size_t count) {
     static std::map<std::string, std::uint64_t> versions;
     const auto has_changed = [](const std::string& name) {
         return [name](const Counter& counter) { return versions.at(name) == counter.sum; };
     };
-    if constexpr (requires { node.read_when(has_changed(""), sum_of); }) {
-        for (std::size_t i = 0; i < count; ++i)
-            versions["service " + std::to_string(i)] = UINT64_MAX;
-        for (const auto& [name, version] : versions)
-            node.read_when(has_changed(name), sum_of, std::chrono::hours(1));
-        return has_value(node.read(sum_of));
-    }
-    return false;
+    for (std::size_t i = 0; i < count; ++i) versions["service " + std::to_string(i)] = UINT64_MAX;
+    for (const auto& [name, version] : versions)
+        node.read_when(has_changed(name), sum_of, std::chrono::hours(1));
+    return has_value(node.read(sum_of));
 }
 
 /// Gives each command a new key, or the next number of a random client that has no command under

@@ -74,15 +74,10 @@ def large_life(checkout: Path, uses_sqlite: bool = False) -> Path:
 
 def service(checkout: Path) -> Path:
     need(*NODE_PACKAGES, "boost", "deb:iproute2", "nlohmann-json", "deb:wrk")
-    flags, libraries = [], []
-    if "httplib" in (checkout / "examples/node/meson.build").read_text():  # Releases up to 0.7.0 need it.
-        need("httplib", "pkgconf")
-        flags, libraries = (subprocess.check_output(["pkg-config", part, "cpp-httplib"], text=True).split()
-                            for part in ("--cflags", "--libs"))
     engine = node(checkout).with_name("engine.o")
-    flags += ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
-    sources = [checkout / "examples/service_starter/main.cpp", *checkout.glob("examples/node/little_raft_node/service.cpp")]
-    return build(engine.with_name("jobs"), sources, flags, [str(engine), *libraries, *NODE_LIBRARIES])
+    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    sources = [checkout / "examples/service_starter/main.cpp", checkout / "examples/node/little_raft_node/service.cpp"]
+    return build(engine.with_name("jobs"), sources, flags, [str(engine), *NODE_LIBRARIES])
 
 
 def etcd() -> Path:

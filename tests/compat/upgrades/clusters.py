@@ -12,25 +12,26 @@ REPLICAS = (1, 2, 3)
 
 
 class Cluster:
-    """The subclasses add what differs between the node and kv_server. `options` are for the first start."""
+    """The subclasses add what differs between the node and kv_server. The released program always gets `released_options`."""
 
-    def __init__(self, released, *options):
+    def __init__(self, released, released_options):
+        self.options_of = {released: released_options}
         self.network, self.running, self.is_loaded = reserve_network(), {}, True
         self.acknowledged = dict.fromkeys(REPLICAS, 0)
         for replica in REPLICAS:
             self.run(released, replica, "--init", "--members", *(f"{each}={self.address(each)}" for each in REPLICAS))
-            self.running[replica] = self.start(replica, released, *options)
+            self.running[replica] = self.start(replica, released)
 
     def run(self, program, replica, *options, fails=False):
         """Runs a command on the directory of a replica that is stopped."""
         return finish(*self.command(program), "--id", replica, "--dir", f"data{replica}", *options, fails=fails)
 
-    def expect_refusal(self, program, replica, *options):
+    def expect_refusal(self, program, replica):
         """The program must refuse to start, and leave the directory as it is. Returns its message."""
         def files():
             return {path: path.read_bytes() for path in pathlib.Path(f"data{replica}").rglob("*") if path.is_file()}
         before = files()
-        refused = self.start(replica, program, *options)
+        refused = self.start(replica, program)
         soon("the program has ended", refused.has_ended)
         expect("it has reported a failure", refused.process.returncode > 0, True)
         expect("the directory is unchanged", files() == before, True)
@@ -97,7 +98,7 @@ class NodeCluster(Cluster):
     def start(self, replica, program, *options):
         identity = () if "--auto-join" in options else ("--id", replica)
         return LineReplica(self.command(program), f"data{replica}", *identity, "--secret-file", "secret",
-                           "--snapshot-every", 20, "--log-bytes-max", 4000, *options)
+                           "--snapshot-every", 20, "--log-bytes-max", 4000, *self.options_of.get(program, ()), *options)
 
     def ask(self, replica, line):
         with self.locks[replica]:
@@ -139,12 +140,9 @@ class NodeCluster(Cluster):
         self.running[replica] = node
 
     def expect_retries(self, writes, replica):
-        """`writes` are results of write_both_ways()."""
+        """`writes` are results of write_both_ways(). Another command with the same key must be refused."""
         for n, key in writes:
             expect(f"a retry with {key} on replica {replica}", self.ask(replica, f"put {n} {key}"), self.answers[n])
-
-    def expect_refused_reuse(self, writes, replica):
-        for n, key in writes:
             answer = self.ask(replica, f"put {-n} {key}")
             expect(f"another command with {key} on replica {replica}", answer.split()[:3], ["error", "refused", "key_reused"])
 
@@ -201,7 +199,7 @@ class KvCluster(Cluster):
 
     def start(self, replica, program, *options):
         return KvReplica([program], f"data{replica}", f"{self.network}.{replica}", PORT, "--id", replica,
-                         "--snapshot-every", 20, *options)
+                         "--snapshot-every", 20, *self.options_of.get(program, ()), *options)
 
     def write_once(self, replica):
         expect("a write", self.running[replica].ask("SET", "once", "once"), "+OK")
