@@ -191,10 +191,7 @@ struct Session {
         bool operator==(const Kept& other) const requires std::equality_comparable<A> {
             return sequence == other.sequence && answer == other.answer;
         }
-        friend void fields(auto& bytes, const volatile Kept& fallback) {  // See "The fields" below.
-            auto& kept = const_cast<Kept&>(fallback);
-            bytes(kept.sequence, kept.answer);
-        }
+        friend void fields(auto& bytes, Kept& kept) { bytes(kept.sequence, kept.answer); }
     };
     ClientId client = {};
     std::uint64_t first_unanswered = 0;
@@ -228,38 +225,26 @@ struct SessionedSnapshot {
 };
 
 // ===== The fields, for little_raft_encoding.hpp ==================================================
-//
-// A reference to const volatile is a worse match than any other reference. A program that has its
-// own fields() for these types therefore keeps it, and with it the format of its files.
 
-void fields(auto&, const volatile CloseSession&) {}
-void fields(auto&, const volatile NoAnswer&) {}
-void fields(auto& bytes, const volatile ClientId& fallback) {
-    bytes(const_cast<ClientId&>(fallback).value);
-}
-void fields(auto& bytes, const volatile OpenSession& fallback) {
-    auto& open = const_cast<OpenSession&>(fallback);
-    bytes(open.sessions_max, open.answers_max);
-}
+void fields(auto&, CloseSession&) {}
+void fields(auto&, NoAnswer&) {}
+void fields(auto& bytes, ClientId& client) { bytes(client.value); }
+void fields(auto& bytes, OpenSession& open) { bytes(open.sessions_max, open.answers_max); }
 
 template <class T>
-void fields(auto& bytes, const volatile Sessioned<T>& fallback) {
-    auto& request = const_cast<Sessioned<T>&>(fallback);
+void fields(auto& bytes, Sessioned<T>& request) {
     bytes(request.client, request.sequence, request.first_unanswered, request.command);
 }
 template <class A>
-void fields(auto& bytes, const volatile Session<A>& fallback) {
-    auto& session = const_cast<Session<A>&>(fallback);
+void fields(auto& bytes, Session<A>& session) {
     bytes(session.client, session.first_unanswered, session.answers_max, session.answers);
 }
 template <class A>
-void fields(auto& bytes, const volatile SessionState<A>& fallback) {
-    auto& state = const_cast<SessionState<A>&>(fallback);
+void fields(auto& bytes, SessionState<A>& state) {
     bytes(state.opened, state.sessions);
 }
 template <class D, class A>
-void fields(auto& bytes, const volatile SessionedSnapshot<D, A>& fallback) {
-    auto& snapshot = const_cast<SessionedSnapshot<D, A>&>(fallback);
+void fields(auto& bytes, SessionedSnapshot<D, A>& snapshot) {
     bytes(snapshot.machine, snapshot.sessions);
 }
 
