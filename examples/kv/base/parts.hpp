@@ -31,16 +31,11 @@ inline void log_event(const node::Event& event) {
     spdlog::log(levels[event.level], "{}", event.text);
 }
 
-/// Of TransportOptions::abilities. Release 0.7.0 forwards writes only to a leader that has this
-/// bit.
-inline constexpr std::uint64_t ability_to_take_forwarded = 1;
-
 /// They match those of the last release, so that a cluster can be upgraded one replica at a time.
 inline TransportOptions default_transport_options() {
     TransportOptions options{
         .on_event = log_event, .protocol = "little_raft kv 3", .plaintext_handshake = true};
     options.cluster_version_max = latest_version;
-    options.abilities = ability_to_take_forwarded;
     return options;
 }
 

@@ -204,12 +204,11 @@ TEST_CASE("driver_neither_votes_nor_campaigns_while_an_earlier_lease_may_run") {
 TEST_CASE("driver_announces_a_lease_only_when_a_restart_would_remember_it") {
     DrivenCluster cluster;
     cluster.found();
-    const std::uint64_t without_lease = cluster[2].introduction().abilities;
     cluster.options(2).lease_drift = 10ms;
     cluster.construct(2);
     cluster.hang_disk(2, 5s);
     cluster[2].start();
-    auto has_announced = [&] { return cluster[2].introduction().abilities != without_lease; };
+    auto has_announced = [&] { return cluster[2].introduction().lease > 0ms; };
     CHECK(!cluster.within(4s, has_announced));
     CHECK(cluster.within(4s, has_announced));
 }

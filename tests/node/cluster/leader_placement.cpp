@@ -304,10 +304,9 @@ TEST_CASE("placement_yields_one_campaign_to_a_preferred_voter") {
     CHECK_FALSE(yields());
 }
 
-TEST_CASE("placement_notice_follows_the_fields_of_earlier_versions") {
+TEST_CASE("placement_notice_travels_in_the_introduction") {
     Notice notice{1000, Notice::busy, {3}, {7}, {{{2}, {6}, 61}}, 5};
     const std::string text = Introduction{.placement = notice}.text();
-    CHECK(text.starts_with(Introduction{}.text()));
     CHECK(Introduction::parse(text).value().placement == notice);
     CHECK_FALSE(Introduction::parse(text).value().you_acknowledged);
     CHECK_FALSE(Introduction::parse(Introduction{}.text()).value().placement);

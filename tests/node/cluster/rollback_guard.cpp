@@ -124,10 +124,8 @@ TEST_CASE("rollback_reminder_names_what_was_acknowledged") {
     CHECK(heard.term == Term{5});
     CHECK(heard.index == Index{20});
     CHECK(heard.committed == Index{17});
-    CHECK_FALSE(Introduction::parse(Introduction{.abilities = 1}.text()).value().you_acknowledged);
+    CHECK_FALSE(Introduction::parse(Introduction{}.text()).value().you_acknowledged);
     CHECK_FALSE(Introduction::parse(text.substr(0, text.size() - 1)));
-    // Earlier versions read the fields that they know, and ignore the rest.
-    CHECK(text.starts_with(Introduction{}.text()));
 }
 
 TEST_CASE("reminder_has_the_last_acknowledgement_with_its_own_term") {

@@ -47,8 +47,7 @@ PeerAppend entries_of(std::initializer_list<std::size_t> sizes) {
 
 Chunk last_chunk() { return {{{4}, {7}}, 0, StreamedSnapshot::of_chunk("state"), true}; }
 
-/// What a replica of the present version says.
-const Introduction present{.process = 20, .takes_acknowledgements = true};
+const Introduction present{.process = 20};
 
 }  // namespace
 
@@ -179,10 +178,10 @@ TEST_CASE("transport_learns_of_its_removal_from_any_member") {
 TEST_CASE("transport_keeps_its_own_part_of_the_introduction") {
     FirstReplica one([](TransportOptions<>& options) {
         options.cluster_version_max = 4;
-        options.abilities = 6;
         options.plaintext_handshake = true;
     });
     one.transport.require_cluster_version(3);
+    one.transport.announce_lease(6ms);
     one.transport.announce({.priority = 7});
     one.transport.announce_program({{1, 2}, 1});
     one.transport.introduce({.disk = Introduction::marked, .next_id = 9});
@@ -192,7 +191,7 @@ TEST_CASE("transport_keeps_its_own_part_of_the_introduction") {
                                 .version_min = 3,
                                 .version_max = 4,
                                 .starts_tls = true,
-                                .abilities = 6,
+                                .lease = 6ms,
                                 .placement = PlacementNotice{.priority = 7},
                                 .program = ProgramNotice{{1, 2}, 1}};
     CHECK(one.transport.introduction().text() == expected.text());
@@ -218,7 +217,6 @@ TEST_CASE("transport_tells_each_replica_only_what_is_meant_for_it") {
     FarEnd& in = one.incoming(3, Introduction{.question = 6});
     const Introduction answer = told_on(one, third);
     CHECK(answer.answer == 6);
-    CHECK(answer.takes_acknowledgements);
     CHECK(!answer.you_acknowledged);
     in.send(Introduction{.question = 7}.text());
     CHECK(told_on(one, third).answer == 7);
@@ -467,7 +465,6 @@ TEST_CASE("transport_sends_back_only_plain_acknowledgements") {
         return std::string(is_usual ? "usual" : "") + (in && in->take() == expected ? "back" : "");
     };
     CHECK(way_of(acknowledged(1), nullptr) == "usual");
-    CHECK(way_of(acknowledged(1), &one.incoming(2)) == "usual");
     FarEnd& in = one.incoming(2, present);
     AppendEntriesResponse question = acknowledged(1);
     question.read = Time{} + 1s;

@@ -78,7 +78,6 @@ struct OpenPair {
     explicit OpenPair(const std::function<void(node::detail::Introduction&)>& change_hello =
                           [](auto&) {}) {
         node::detail::Introduction hello = one.introduction;
-        hello.takes_acknowledgements = true;
         change_hello(hello);
         listener.listen();
         two.listen();
@@ -185,16 +184,6 @@ TEST_CASE("acknowledgements_return_on_the_connection_of_the_entries") {
     pair.respond(acknowledgement(3));
     CHECK((pair.on_dialled == std::vector<Index>{{1}}));
     CHECK((pair.on_accepted == std::vector<Index>{{2}, {3}}));
-}
-
-TEST_CASE("acknowledgements_reach_earlier_versions_in_the_usual_way") {
-    OpenPair pair([](node::detail::Introduction& hello) {
-        hello.takes_acknowledgements = false;
-        hello.abilities = UINT64_MAX;  // All of these bits belong to the program.
-    });
-    CHECK(pair.listener.find({2})->said.abilities == 0);
-    pair.respond(acknowledgement(1));
-    CHECK((pair.on_accepted == std::vector<Index>{{1}}));
 }
 
 TEST_CASE("a_dialer_takes_only_acknowledgements_of_a_process_that_was_let_in") {

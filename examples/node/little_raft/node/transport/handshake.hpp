@@ -3,9 +3,10 @@
 #define LITTLE_RAFT_NODE_HANDSHAKE_HPP
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 
-#include "../codec/msgpack_io.hpp"
+#include "../codec/codec.hpp"
 #include "../domain/acknowledgement.hpp"
 #include "../domain/bootstrap_mark.hpp"
 #include "../domain/placement_notice.hpp"
@@ -19,7 +20,7 @@ namespace little_raft::node::detail {
 /// What a replica says of itself to another. In the handshake it stands behind the random bytes of
 /// the nonce, so that the proofs cover it. Later it is a frame of its own, whenever it changes.
 ///
-/// This is how versions negotiate: a new ability is a new field at the end, and is used only
+/// This is how versions negotiate: a new ability is a new field of Extensions, and is used only
 /// towards a replica that has named it. A peer without an introduction is refused.
 struct Introduction {
     enum Disk : std::uint8_t {
@@ -28,39 +29,35 @@ struct Introduction {
         empty,   ///< Nothing, and it does not know yet whether there was something.
         lost,    ///< Less than it once had, or may have had: it must not take part.
     };
+    /// It is encoded by the node's codec, so it may grow at its end. A field that the sender does
+    /// not know keeps its default, which must therefore describe a replica without that field.
+    struct Extensions {};
+    static constexpr std::chrono::milliseconds lease_max{(1 << 22) - 1};
 
     Disk disk = log;
     std::string identity = {};  ///< The cluster's; empty if it knows none.
     bool you_vote = false;      ///< The other side is a voter, as far as it knows.
     std::uint64_t next_id = 0;  ///< No replica ever had this id or a higher one. 0: it cannot say.
     std::uint64_t question = 0, answer = 0;  ///< See Bootstrap.
-    bool takes_parts = false;                ///< Always sent as true, because 0.7.0 looks at it.
     std::uint64_t process = 0;               ///< Tells two runs under one id apart. 0: unknown.
     std::uint64_t founders = 0;  ///< A digest of the ids that begin the cluster. 0: unknown.
     /// On its disk; while that is `empty`, the one it would write.
     BootstrapMark mark = {};
-    bool answers_pings = false;  ///< Always sent as true, like `takes_parts`.
     /// The cluster versions with which it works: from the one it requires to its program's highest.
     std::uint64_t version_min = detail::first_cluster_version;
     std::uint64_t version_max = detail::first_cluster_version;
-    bool starts_tls = false;      ///< See TransportOptions::plaintext_handshake.
-    std::uint64_t abilities = 0;  ///< See TransportOptions::abilities.
+    bool starts_tls = false;               ///< See TransportOptions::plaintext_handshake.
+    std::chrono::milliseconds lease = {};  ///< The length that it grants. See LeaseGuard.
     /// What the other side has acknowledged to this process. See RollbackGuard.
     std::optional<Acknowledgement> you_acknowledged = {};
     /// Only in a cluster with priorities. See LeaderPlacement.
     std::optional<PlacementNotice> placement = {};
-    /// Only from a program that declares versions, or holds the version back.
+    /// It may be unset if the program declares no versions, and holds none back.
     std::optional<ProgramNotice> program = {};
-    /// It takes acknowledgements of entries on the connections that it has dialled.
-    bool takes_acknowledgements = false;
     /// It takes no part; see Contradiction.
     bool is_contradicted = false;
-    bool takes_vitals = false;  ///< See Vitals.
-    bool has_leader = false;    ///< Only in a dialer's hello. See OldClusterWatch.
-    /// On the wire, the last three fields are bits of `abilities`, around those of LeaseGuard.
-    static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
-    static constexpr std::uint64_t vitals_bit = std::uint64_t{1} << 62;
-    static constexpr std::uint64_t leader_bit = std::uint64_t{1} << 39;
+    bool has_leader = false;  ///< Only in a dialer's hello. See OldClusterWatch.
+    Extensions extensions = {};
 
     ProgramNotice program_or_default() const {
         return program.value_or(
@@ -84,20 +81,17 @@ struct Introduction {
             .number(true)  // It answers pings.
             .number(version_min)
             .number(version_max)
-            .number(starts_tls);
-        const bool writes_placement = placement || program;
-        const bool writes_flag = takes_acknowledgements || writes_placement;
-        const std::uint64_t bits = abilities | (is_contradicted ? contradicted_bit : 0) |
-                                   (takes_vitals ? vitals_bit : 0) | (has_leader ? leader_bit : 0);
-        if (bits != 0 || you_acknowledged || writes_flag) Writer(out).number(bits);
-        if (you_acknowledged || writes_flag) write(you_acknowledged, out);
-        if (writes_flag) Writer(out).number(takes_acknowledgements);
-        if (writes_placement) write(placement.value_or(PlacementNotice{}), out);
-        if (program) write_program(out);
+            .number(starts_tls)
+            .number(packed_bits());
+        write(you_acknowledged, out);
+        Writer(out).number(true);  // It takes acknowledgements, which version 0.8.0 looks at.
+        write(placement.value_or(PlacementNotice{}), out);
+        write_program(out);
+        append_bytes(out, extensions);
         return out;
     }
 
-    /// Nothing if these bytes are none. What follows is of later versions.
+    /// Nothing if these bytes are none.
     static std::optional<Introduction> parse(std::string_view text) {
         if (!text.starts_with(magic)) return std::nullopt;
         Reader reader(text.substr(magic.size()));
@@ -108,27 +102,22 @@ struct Introduction {
         parsed.next_id = reader.number();
         parsed.question = reader.number();
         parsed.answer = reader.number();
-        parsed.takes_parts = reader.remaining() > 0 && reader.number() == 1;
-        parsed.process = reader.remaining() > 0 ? reader.number() : 0;
-        parsed.founders = reader.remaining() > 0 ? reader.number() : 0;
-        if (reader.remaining() > 0)
-            parsed.mark = {.number = reader.number(),
-                           .identity = std::string(reader.bytes(identity_size))};
-        parsed.answers_pings = reader.remaining() > 0 && reader.number() == 1;
-        if (reader.remaining() > 0) {
-            parsed.version_min = reader.number();
-            parsed.version_max = reader.number();
-        }
-        parsed.starts_tls = reader.remaining() > 0 && reader.number() == 1;
-        const std::uint64_t bits = reader.remaining() > 0 ? reader.number() : 0;
-        parsed.abilities = bits & ~(contradicted_bit | vitals_bit | leader_bit);
-        parsed.has_leader = (bits & leader_bit) != 0;
-        parsed.takes_vitals = (bits & vitals_bit) != 0;
-        parsed.is_contradicted = (bits & contradicted_bit) != 0;
-        if (reader.remaining() > 0) parsed.you_acknowledged = read_acknowledgement(reader);
-        parsed.takes_acknowledgements = reader.remaining() > 0 && reader.number() == 1;
-        if (reader.remaining() > 0) parsed.placement = read_placement(reader);
-        if (reader.remaining() > 0) parsed.read_program(reader);
+        reader.number();  // It takes parts.
+        parsed.process = reader.number();
+        parsed.founders = reader.number();
+        parsed.mark = {.number = reader.number(),
+                       .identity = std::string(reader.bytes(identity_size))};
+        reader.number();  // It answers pings.
+        parsed.version_min = reader.number();
+        parsed.version_max = reader.number();
+        parsed.starts_tls = reader.number() == 1;
+        // From here on, version 0.8.0 leaves out the fields at the end that are unset.
+        if (reader.has_more()) parsed.unpack_bits(reader.number());
+        if (reader.has_more()) parsed.you_acknowledged = read_acknowledgement(reader);
+        if (reader.has_more()) reader.number();  // It takes acknowledgements.
+        if (reader.has_more()) parsed.placement = read_placement(reader);
+        if (reader.has_more()) parsed.read_program(reader);
+        if (reader.has_more()) codec::take(reader, parsed.extensions, 0);
         bool sound = parsed.identity.empty() || parsed.identity.size() == identity_size;
         return sound && !reader.failed() ? std::optional(parsed) : std::nullopt;
     }
@@ -144,6 +133,25 @@ struct Introduction {
  private:
     static constexpr std::string_view magic = "kv introduction ";
     static constexpr std::size_t random_size = 32;
+
+    /// These fields share one number, in which the lease has the bits 40 to 61.
+    static constexpr std::uint64_t contradicted_bit = std::uint64_t{1} << 63;
+    static constexpr std::uint64_t leader_bit = std::uint64_t{1} << 39;
+    static constexpr int lease_shift = 40;
+    /// Version 0.8.0 sends Vitals only to a replica that sets this bit.
+    static constexpr std::uint64_t vitals_bit = std::uint64_t{1} << 62;
+
+    std::uint64_t packed_bits() const {
+        LITTLE_RAFT_ASSERT(lease <= lease_max, "the lease fits its bits");
+        return (is_contradicted ? contradicted_bit : 0) | vitals_bit |
+               static_cast<std::uint64_t>(lease.count()) << lease_shift |
+               (has_leader ? leader_bit : 0);
+    }
+    void unpack_bits(std::uint64_t bits) {
+        is_contradicted = (bits & contradicted_bit) != 0;
+        lease = std::chrono::milliseconds((bits & ~(contradicted_bit | vitals_bit)) >> lease_shift);
+        has_leader = (bits & leader_bit) != 0;
+    }
 
     /// Term 0 stands for no acknowledgement.
     static void write(const std::optional<Acknowledgement>& acknowledged, std::string& out) {
@@ -184,7 +192,7 @@ struct Introduction {
 
     /// It begins with whether the placement notice before it counts.
     void write_program(std::string& out) const {
-        const auto& [versions, in_force] = *program;
+        const auto [versions, in_force] = program_or_default();
         Writer(out)
             .number(placement.has_value())
             .number(versions.min)

@@ -162,8 +162,7 @@ class PeerConnections {
     }
     std::function<void(ReplicaId from, std::string_view note)> on_note = [](auto, auto) {};
 
-    /// As notes, for the Driver. They pass the notes and entries that wait. See
-    /// PeerInfo::takes_vitals.
+    /// As notes, for the Driver. They pass the notes and entries that wait.
     void send_vitals(ReplicaId to, std::string_view vitals) {
         Link* link = link_with_room(to);
         if (!link) return;
@@ -317,7 +316,7 @@ class PeerConnections {
         const Member* own = known_roster_.find_member(endpoint_.options.id);
         if (own && own->learner) return false;
         const Inbound* inbound = listener_.find(to);
-        if (!inbound || !inbound->said.takes_acknowledgements) return false;
+        if (!inbound) return false;
         Channel& channel = *inbound->channel;
         if (channel.queued() >= Channel::part_max) return false;
         if (channel.queued() == 0) unflushed_inbound_.push_back(inbound->channel);

@@ -53,15 +53,15 @@ class PeerInfo {
         introduction.version_min = own_.version_min;
         introduction.version_max = own_.version_max;
         introduction.starts_tls = own_.starts_tls;
-        introduction.abilities = own_.abilities;
+        introduction.lease = own_.lease;
         introduction.placement = own_.placement;
         introduction.program = own_.program;
         own_ = std::move(introduction);
         on_new_introduction();
     }
-    /// Sets further bits of TransportOptions::abilities, and tells all other replicas.
-    void add_abilities(std::uint64_t bits) {
-        own_.abilities |= bits;
+    /// Tells all other replicas how long the leases are that this replica grants.
+    void announce_lease(std::chrono::milliseconds length) {
+        own_.lease = length;
         senders_.tell_all();
     }
     /// Tells all other replicas, if it is news.
@@ -109,14 +109,10 @@ class PeerInfo {
         const Introduction* found = introduction_of(id);
         return found ? found->version_max : first_cluster_version;
     }
-    /// This function and the next two return false for this replica's own id.
+    /// This function and the next return false for this replica's own id.
     bool has_lost_disk(ReplicaId id) const {
         const Introduction* found = introduction_of_peer(id);
         return found && found->disk == Introduction::lost;
-    }
-    bool takes_vitals(ReplicaId id) const {
-        const Introduction* found = introduction_of_peer(id);
-        return found && found->takes_vitals;
     }
     bool is_contradicted(ReplicaId id) const {
         const Introduction* found = introduction_of_peer(id);
@@ -129,8 +125,6 @@ class PeerInfo {
     Introduction introduction_to(ReplicaId id) const {
         Introduction introduction = own_;
         introduction.you_vote = members_.votes(id);
-        introduction.takes_acknowledgements = true;
-        introduction.takes_vitals = true;
         if (const auto* theirs = introduction_of_peer(id)) introduction.answer = theirs->question;
         introduction.you_acknowledged = hooks_.acknowledged_by(id);
         return introduction;

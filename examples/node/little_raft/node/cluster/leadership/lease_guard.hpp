@@ -44,8 +44,8 @@ class LeaseGuard {
         : transport_(transport), storage_(storage), status_(status) {
         if (raft.lease_reads < raft.election_timeout_range.min) {
             timeout_ = raft.election_timeout_range.min;
-            length_ =
-                std::min(std::chrono::floor<Milliseconds>(timeout_ - raft.lease_reads), length_max);
+            length_ = std::min(std::chrono::floor<Milliseconds>(timeout_ - raft.lease_reads),
+                               Introduction::lease_max);
         }
         // With leases, the Replica itself abstains for its own timeout.
         abstains_ = earlier_timeout_ > timeout_;
@@ -63,7 +63,7 @@ class LeaseGuard {
         abstains_ = abstains_ && now - *started_ < earlier_timeout_;
         if (!abstains_) storage_.save_lease_timeout(timeout_);
         if (!uses_leases() || has_announced_ || storage_.durable_lease_timeout() < timeout_) return;
-        transport_.add_abilities(static_cast<std::uint64_t>(length_.count()) << length_shift);
+        transport_.announce_lease(length_);
         has_announced_ = true;
     }
 
@@ -94,16 +94,11 @@ class LeaseGuard {
             return !abstains_ || !vote->pre_vote;
         const auto* response = std::get_if<AppendEntriesResponse>(&message.body);
         if (response && is_own_stamp(message.term, response->heard))
-            on_promise(message.from, response->heard,
-                       Milliseconds(sender.abilities >> length_shift));
+            on_promise(message.from, response->heard, sender.lease);
         return true;
     }
 
  private:
-    /// This is a format on the wire. The length travels in bits 40 to 61 of
-    /// Introduction::abilities, because no new field can follow an absent `program`.
-    static constexpr int length_shift = 40;
-    static constexpr Milliseconds length_max{(1 << 22) - 1};
     /// A new process responds for a moment before its timeout is durable.
     static constexpr Duration time_to_announce = std::chrono::seconds(1);
 

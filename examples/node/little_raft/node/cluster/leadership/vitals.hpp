@@ -145,7 +145,7 @@ class Vitals {
                              !transport_.is_contradicted(id));
     }
     bool takes_notes(ReplicaId id) const {
-        return transport_.members().contains(id) && takes_part(id) && transport_.takes_vitals(id);
+        return transport_.members().contains(id) && takes_part(id) && transport_.is_dialled_by(id);
     }
 
     void send(ReplicaId to, std::optional<Duration> question, std::optional<Duration> answer) {

@@ -317,7 +317,6 @@ class Bootstrap {
                                   .identity = identity,
                                   .next_id = next_id,
                                   .question = question_,
-                                  .takes_parts = true,
                                   .founders = founders_,
                                   .mark = own_mark()});
     }
