@@ -133,7 +133,7 @@ TEST_CASE("runner_compares_a_retry_with_the_last_command_of_its_client") {
     CHECK(replica.answers.at(0).bytes == "b");
     CHECK(replica.answers.at(1).refusal == Answer::key_reused);
 
-    // The client's next command reaches version 0.7.0 first, and its retry reaches this version.
+    // The client's next command was logged before 0.8.0, so only its retry has a digest.
     replica.submit({{"c", Conditions{"client", {}, 0, 3}}});
     CHECK(replica.submit({numbered("c", 3)}) == "");
     CHECK(replica.answers.at(0).bytes == "c");

@@ -14,7 +14,7 @@ struct Conditions {
     std::optional<NodeLeadership> in_term = {};
     std::uint64_t needs_version = 0;
     std::uint64_t sequence = 0;  ///< It is 0 except in a SequencedBatch.
-    /// It never decides whether a command is applied, so version 0.7.0 may skip it.
+    /// Entries from before 0.8.0 have none. It never decides whether a command is applied.
     std::uint64_t command_digest = CommandDigest::unknown;
 };
 

@@ -46,7 +46,7 @@ struct CheckpointFront {
     std::string own;  ///< The node's own state, from ReplicatedState::begin_save.
     DatabasePosition position;
     std::vector<CheckpointFile> files;  ///< Their bytes follow.
-    /// The files may have timers after that position. Version 0.2.0 ignores this member.
+    /// The files may have timers after that position. Stored since 0.3.0.
     bool has_timers_without_position = false;
 };
 

@@ -3,8 +3,8 @@
 // Safety: which keys it has follows from the log alone. Which answers it has may differ between
 // replicas, because a database is not given its commands again after a restart. So nothing else
 // depends on the answers. A missing answer can be supplied later, from AnswerFile or by a peer.
-// The commands' digests may differ too, because version 0.7.0 drops them. They only choose between
-// a retry's answer and a refusal, neither of which applies the command.
+// The commands' digests may differ too, because snapshots from before 0.8.0 have none. They only
+// choose between a retry's answer and a refusal, neither of which applies the command.
 #ifndef LITTLE_RAFT_NODE_KEY_TABLE_HPP
 #define LITTLE_RAFT_NODE_KEY_TABLE_HPP
 

@@ -78,13 +78,12 @@ class StoredTypes {
     /// The latest type comes first. An earlier type stays until a snapshot has replaced its data.
     struct Contents {
         std::vector<StoredType> commands, states;
-        // See TypeHistory. Version 0.2.0 ignores these two.
+        // See TypeHistory. The files of version 0.2.0 end before these two.
         DescribedType previous_command = {};
         Index accepted_up_to = {};
-        // The last process has accepted whichever snapshot it has left. Version 0.3.0 ignores it.
+        // The last process has accepted whichever snapshot it has left. Stored since 0.4.0.
         bool accepts_snapshots = false;
-        // These stay, because a snapshot copies stored answers as bytes. Version 0.7.0 ignores
-        // them.
+        // These stay, because a snapshot copies stored answers as bytes. Stored since 0.8.0.
         std::vector<Shape> answers = {};
 
         bool is_well_formed() const {

@@ -32,7 +32,7 @@ inline MachineShape parse_shape(std::string_view shape) {
 struct SnapshotTypes {
     DescribedType state = {};         ///< Set for a machine that the node encodes.
     TypeUsage::Record commands = {};  ///< The parts of commands that a database has applied.
-    Shape answer = {};                ///< Of the stored answers. Version 0.7.0 ignores it.
+    Shape answer = {};                ///< Of the stored answers. Stored since 0.8.0.
 
     bool is_well_formed() const {
         return detail::is_well_formed(state.shape) && commands.is_well_formed() &&

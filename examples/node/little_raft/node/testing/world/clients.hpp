@@ -52,7 +52,7 @@ class Clients {
 
     /// Each simulated command is unique, so its digest alone says which request it is an attempt
     /// of. Most uses of a key are the same request. Some are another, and some have no digest, as
-    /// if version 0.7.0 had submitted them.
+    /// in a log from before 0.8.0.
     static std::uint64_t draw_digest(std::uint64_t seed) {
         Random random(seed);
         if (random.one_in(8)) return CommandDigest::unknown;
