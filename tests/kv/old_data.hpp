@@ -37,7 +37,7 @@ inline kv::node::DiskStorage<kv::Command> open_stopped_replica(const Cluster& cl
             [] {}};
 }
 
-/// Gives a replica a log in the first format. The first `members` replicas are the cluster.
+/// Gives a replica a log with these commands. The first `members` replicas are the cluster.
 inline void store_log(const Cluster& cluster, std::size_t i, std::size_t members,
                       const std::vector<kv::Command>& commands) {
     kv::Membership membership;

@@ -209,12 +209,9 @@ TEST_CASE("version_raised_without_a_member") {
         Cluster cluster({.spares = 1, .start = false});
         const std::vector<kv::Command> old = old_log(version);
         for (std::size_t i : {0u, 1u, 2u}) store_log(cluster, i, 3, old);
-        auto index = [&] { return read_file(cluster.directory(0) / "raft.index"); };
-        CHECK(index().starts_with("little_raft log 1"));
         for (std::size_t i : {0u, 1u}) cluster.start_again(i);
         REQUIRE(write(cluster, probe("new")).is("+OK"));
         for (std::size_t i : {0u, 1u}) check_probes(cluster, i, version);
-        CHECK(index().starts_with("little_raft log 2"));
 
         // Not even the entry that tells the time, for the expired key, has an old version.
         for (std::size_t i : {0u, 1u}) stop(cluster, i);

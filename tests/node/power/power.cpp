@@ -88,11 +88,8 @@ using NodeStorage = node::DiskStorage<Note>;
 
 /// Each segment holds a few batches.
 node::StorageOptions options_at(const Site& site) {
-    return {.directory = site.data,
-            .id = {1},
-            .on_event = [](const auto&) {},
-            .segment_bytes = 20'000,
-            .cluster_version_of_log_blocks = node::detail::first_cluster_version};
+    return {
+        .directory = site.data, .id = {1}, .on_event = [](const auto&) {}, .segment_bytes = 20'000};
 }
 
 void write_node_storage(const Site& site, std::uint64_t& acknowledged) {

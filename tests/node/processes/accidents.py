@@ -199,8 +199,7 @@ def test_replay_of_a_foreign_snapshot(c):
 
 
 def test_deleted_directory(c):
-    lone_replica(c, [])
-    c.await_log_format(1)
+    lone_replica(c, ["first"])
     shutil.rmtree("data1")
     assert c[1].ask("append second").startswith("error")
     ends(c[1], 1, "was deleted")

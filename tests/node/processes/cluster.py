@@ -158,14 +158,6 @@ class Cluster(dict):
         for directory in filter(pathlib.Path.is_dir, list(pathlib.Path().iterdir())):
             shutil.rmtree(directory)
 
-    def await_log_format(self, i):
-        """Soon after the first start, the cluster version rises and the log gets other files. Appends words until then."""
-        def has_second_format():
-            self[i].insist("append early")
-            return pathlib.Path(f"data{i}/raft.index").read_bytes().startswith(b"little_raft log 2")
-
-        wait_until(has_second_format, "the log has its second format")
-
     def await_acknowledgement(self, leader, follower):
         """Until the leader knows that the follower has stored what it has applied. A follower may apply an entry first."""
         applied = int(self[follower].status("applied"))

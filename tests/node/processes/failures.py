@@ -37,7 +37,7 @@ def test_hung_disk(c):
 def test_leader_without_descriptors(c):  # Labels: no_ubsan
     c.start_all()
     for i in c:
-        c.await_log_format(i)
+        c[i].insist("append early")
     sick = c.leader()
     with limited(c[sick], resource.RLIMIT_NOFILE, 3):
         for _ in range(40):

@@ -240,7 +240,7 @@ def test_http_slow_clients(c):
     """They hold their connections while a command and a probe go through, so neither has waited for their timeout."""
     c.be_patient()
     start(c, 1, c.members([1]))
-    c.await_log_format(1)
+    c[1].insist("append early")
     length = int(c[1].insist("length"))
     descriptors = len(os.listdir(f"/proc/{c[1].process.pid}/fd"))
     with contextlib.ExitStack() as clients:

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Replicas whose directories are restored from earlier copies, with real processes."""
 # Labels: long_with_sanitizers
-import pathlib
 import shutil
 
 from accidents import inspect
@@ -49,7 +48,6 @@ def test_rolled_back_replica_does_not_vote(c):
         c[i].kill()
     assert "it had acknowledged entry" in inspect(2)["went back in time"]
     assert "went back in time" not in inspect(3)
-    assert pathlib.Path("data2/replica").read_bytes().startswith(b"little_raft replica 3\n"), "0.2.0 refuses it"
     c.start(2).says(TOLD)
     c.start(3).says("replica 2 is not participating")
     c[3].says("election_lost")
@@ -101,7 +99,6 @@ def test_rolled_back_replica_goes_on_alone(c):
     assert "went back in time" in inspect(2)
     assert "MAY BE LOST" in offline(2, "--alone")
     assert "went back in time" not in inspect(2)
-    assert pathlib.Path("data2/replica").read_bytes().startswith(b"little_raft replica 2\n")
     c.election_timeout = "300"
     assert set(c.start(2, []).insist("list").split()) == {"first"}
 

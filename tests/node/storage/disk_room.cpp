@@ -166,7 +166,6 @@ TEST_CASE("log_is_not_written_beside_a_direct_append") {
         SimulatedProcess process(seed);
         process.volume.appends = Volume::Appends::direct_on_loop;
         StorageOptions options{"/data", {1}, "test", {}, {}, 32 * log_block};
-        options.cluster_version_of_log_blocks = first_cluster_version;
         std::optional<Stored> storage(std::in_place, options, [] {});
         storage->enable_direct_appends();
         storage->manage_room();

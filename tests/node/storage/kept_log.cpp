@@ -9,7 +9,7 @@ using namespace storage_tests;
 
 /// A Wal with a KeptLog. The text of each entry is its position.
 struct Keeper {
-    explicit Keeper(std::uint64_t seed = 1) : process(seed), has_second_format(seed % 4 != 0) {
+    explicit Keeper(std::uint64_t seed = 1) : process(seed) {
         process.make_directory("/data");
         open();
     }
@@ -18,7 +18,6 @@ struct Keeper {
         wal.reset();
         process.restart();
         wal.emplace("/data", Logger{}, 4 * log_block);
-        if (has_second_format) wal->segments().use_second_format();
         kept = &wal->begin_keeping("/data", [this] { return snapshot_bytes; });
     }
 
@@ -67,7 +66,6 @@ struct Keeper {
     std::size_t count_files() const { return process.volume.list("/data/kept").size(); }
 
     SimulatedProcess process;
-    bool has_second_format;
     std::string padding;
     std::uint64_t snapshot_bytes = 1 << 30;
     std::optional<Wal<Proposal, Membership, SimulatedDisk>> wal;

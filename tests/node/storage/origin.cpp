@@ -38,20 +38,20 @@ TEST_CASE("origin_keeps_each_fact_through_the_writes_of_later_processes") {
     }
 }
 
-TEST_CASE("origin_before_the_first_start_has_a_field_that_version_0_7_0_must_change") {
-    const auto stored = [] {
-        return Origin::file_in<SimulatedDisk>("/data").read_value<Origin>().value();
-    };
+TEST_CASE("origin_takes_the_placeholder_of_version_0_8_0_for_no_lease") {
     Directory directory;
     directory.options.defers_first_start = true;
     directory.open({address_of(1).text(), three_voters});
-    CHECK(stored().awaits_first_start);
-    CHECK(stored().lease_timeout == 1ns);
+    Origin stored = Origin::read_from<SimulatedDisk>("/data").value();
+    REQUIRE(stored.awaits_first_start);
+    stored.lease_timeout = 1ns;
+    stored.write_to<SimulatedDisk>("/data");
 
     Stored& storage = directory.open();
     CHECK(storage.durable_lease_timeout() == 0ns);
     storage.record_first_start();
     storage.flush_origin();
-    CHECK(!stored().awaits_first_start);
-    CHECK(stored().lease_timeout == 0ns);
+    stored = Origin::read_from<SimulatedDisk>("/data").value();
+    CHECK(!stored.awaits_first_start);
+    CHECK(stored.lease_timeout == 0ns);
 }

@@ -34,7 +34,6 @@ const Fact facts[] = {
 struct Site : Directory {
     Site() {
         options.cluster_version_max = 2;
-        options.cluster_version_of_log_blocks = first_cluster_version;
         open_as(1);
     }
 
@@ -117,25 +116,22 @@ TEST_CASE("replica_file_passes_to_another_replica_only_without_promises") {
     CHECK_THROWS_WITH(site.open_as(3), doctest::Contains("belongs to replica 2"));
 }
 
-TEST_CASE("replica_file_has_the_oldest_format_that_is_safe") {
+TEST_CASE("replica_file_is_read_in_each_format") {
     Directory directory;
-    for (const bool has_forgotten : {false, true})
-        for (const std::uint64_t version : {1U, 2U}) {
-            Origin origin{};
-            origin.cluster_version = version;
-            if (has_forgotten) origin.forgotten = Acknowledgement{{1}, {3}, {2}};
-            origin.write_to<SimulatedDisk>("/data");
-            CHECK(bytes_at(directory.process.volume, "/data/replica")
-                      .starts_with(
-                          fmt::format("little_raft replica {}\n", has_forgotten ? 3 : version)));
-            CHECK(to_bytes(Origin::read_from<SimulatedDisk>("/data").value()) == to_bytes(origin));
+    Origin origin{};
+    origin.forgotten = Acknowledgement{{1}, {3}, {2}};
+    const auto read = [] { return to_bytes(Origin::read_from<SimulatedDisk>("/data").value()); };
+    for (const int format : {1, 2, 3, 4, 5}) {
+        const std::string line = fmt::format("little_raft replica {}\n", format);
+        BasicCheckedFile<SimulatedDisk>{"/data/replica", line}.write(to_bytes(origin));
+        if (format < 5) CHECK(read() == to_bytes(origin));
+        if (format == 5) CHECK(contains(disk_error_of(read), "another version"));
 
-            directory.process.volume.faults.opens_without_descriptor = 1;
-            CHECK(contains(directory.refusal(), "cannot open"));
-            directory.process.volume.faults.opens_without_descriptor = 1;
-            CHECK(contains(disk_error_of([] { Origin::read_from<SimulatedDisk>("/data"); }),
-                           "cannot open"));
-        }
+        directory.process.volume.faults.opens_without_descriptor = 1;
+        CHECK(contains(directory.refusal(), "cannot open"));
+        directory.process.volume.faults.opens_without_descriptor = 1;
+        CHECK(contains(disk_error_of(read), "cannot open"));
+    }
 }
 
 TEST_CASE("replica_file_keeps_a_lost_acknowledgement_when_it_learns_its_identity") {

@@ -1,5 +1,6 @@
 // The files of the log: their formats, what a start accepts, changes and removes, when a segment
 // ends, which spare files stay, and how the log goes on during a shortage of descriptors or room.
+#include "tests/node/fixtures/first_log_format.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 namespace {
@@ -7,7 +8,7 @@ namespace {
 using namespace storage_tests;
 
 const std::string large(100, 'L');  // It fills most of a block.
-constexpr std::uint64_t first_head = 24, second_head = 20;
+constexpr std::uint64_t second_head = 20;
 
 SegmentIndex stored_index() {
     return SegmentIndex::file_in<SimulatedDisk>("/data").read_value<SegmentIndex>().value();
@@ -17,11 +18,8 @@ std::string refusal_of_log(LogAccess access = LogAccess::read_write) {
     return disk_error_of([access] { TextLog{1000, access}; });
 }
 
-/// Its batches are in the second format, from raft.2 on.
 struct BlockLog : TextLog {
-    explicit BlockLog(std::uint64_t blocks) : TextLog(blocks * log_block) {
-        segments.use_second_format();
-    }
+    explicit BlockLog(std::uint64_t blocks) : TextLog(blocks * log_block) {}
 };
 
 }  // namespace
@@ -29,24 +27,30 @@ struct BlockLog : TextLog {
 TEST_CASE("segments_end_when_they_are_full") {
     for (const std::uint64_t room : {0U, 1U}) {
         DataProcess process;
-        TextLog log(2 * (first_head + 1) + room);
+        TextLog log(2 * log_block + room);
         for (const char* text : {"a", "b"}) log.append(text);
         CHECK(log.segments.last() == 1);
         log.append("c");
         CHECK(log.segments.last() == (room == 0 ? 2 : 1));
-        if (room == 0)
-            CHECK(bytes_at(process.volume, "/data/raft.1").size() == 2 * (first_head + 1));
     }
 }
 
-TEST_CASE("segments_keep_the_second_format_after_a_start") {
-    DataProcess process;
-    BlockLog(8).append("a");
-    TextLog(8 * log_block).append("b");
-    const TextLog log(8 * log_block);
-    CHECK(log.found == Texts{"a", "b"});
-    CHECK(log.segments.last() == 2);
-    CHECK(bytes_at(process.volume, "/data/raft.2").size() == 2 * log_block);
+TEST_CASE("segments_continue_a_log_of_the_first_format_in_the_second") {
+    for (const bool has_descriptors : {true, false}) {
+        DataProcess process;
+        BlockLog(8).append("a");
+        convert_to_first_format<SimulatedDisk>("/data");
+        BlockLog first(8);
+        process.volume.faults.opens_without_descriptor = has_descriptors ? 0 : 1;
+        first.append("b");
+        CHECK(first.segments.last() == (has_descriptors ? 2 : 1));
+        BlockLog(8).append("c");
+        const BlockLog log(8);
+        CHECK(log.found == Texts{"a", "b", "c"});
+        CHECK(log.segments.last() == 2);
+        CHECK(bytes_at(process.volume, "/data/raft.2").size() ==
+              (has_descriptors ? 2 : 1) * log_block);
+    }
 }
 
 TEST_CASE("segments_that_are_only_read_stay_as_they_are") {
@@ -70,8 +74,8 @@ TEST_CASE("segments_lose_a_torn_write_for_good") {
     DataProcess process;
     TextLog(1000).append("a");
     bytes_at(process.volume, "/data/raft.1") += std::string(200, 'x');
-    CHECK(TextLog(1000).events.count("truncating the file at byte 25") == 1);
-    CHECK(bytes_at(process.volume, "/data/raft.1").size() == first_head + 1);
+    CHECK(TextLog(1000).events.count("truncating the file at byte 128") == 1);
+    CHECK(bytes_at(process.volume, "/data/raft.1").size() == log_block);
     CHECK(TextLog(1000).events.lines.empty());
 }
 
@@ -136,8 +140,8 @@ TEST_CASE("segments_refuse_an_index_that_no_log_has_written") {
 TEST_CASE("segments_name_an_outdated_index_before_other_damage") {
     DataProcess process;
     TextLog log(1);
-    log.append("a");
-    log.append("b");
+    log.append(large);
+    log.append(large);
     const std::string outdated = bytes_at(process.volume, "/data/raft.index");
     log.append("c");
     bytes_at(process.volume, "/data/raft.index") = outdated;
@@ -148,7 +152,7 @@ TEST_CASE("segments_name_an_outdated_index_before_other_damage") {
 TEST_CASE("segments_go_only_before_the_one_that_is_named") {
     DataProcess process;
     TextLog log(1);
-    for (const char* text : {"a", "b", "c", "d"}) log.append(text);
+    for (const char* text : {"a", "b", "c", "d"}) log.append(large + text);
     CHECK(count_operations(process.volume, [&] { log.segments.remove_before(1); }) == 0);
 
     process.volume.faults.opens_without_descriptor = 1;
@@ -157,7 +161,7 @@ TEST_CASE("segments_go_only_before_the_one_that_is_named") {
     log.segments.remove_before(3);
     CHECK(names_in_data(process.volume) == "raft.3 raft.4 raft.index synced");
     CHECK(count_operations(process.volume, [&] { log.segments.remove_before(2); }) == 0);
-    CHECK(TextLog(1).found == Texts{"c", "d"});
+    CHECK(TextLog(1).found == Texts{large + "c", large + "d"});
 }
 
 TEST_CASE("segments_notice_that_the_last_one_was_replaced") {
@@ -185,7 +189,7 @@ TEST_CASE("segments_lose_nothing_when_descriptors_run_out_at_any_step") {
             BlockLog log(2);
             Texts expected{large, large, "a", "b", "c", "d", "e", "f"};
             for (std::size_t i = 0; i < 4; ++i) log.append(expected[i]);
-            log.segments.remove_before(3);
+            log.segments.remove_before(2);
             before_operation(process.volume, step, [&] {
                 process.volume.faults.opens_without_descriptor = refused_opens;
             });
@@ -193,7 +197,7 @@ TEST_CASE("segments_lose_nothing_when_descriptors_run_out_at_any_step") {
             was_short = process.volume.faults.operations_until_crash == 0;
             process.volume.faults = {};
             for (std::size_t i = 5; i < expected.size(); ++i) log.append(expected[i]);
-            CHECK(log.segments.last() > 3);
+            CHECK(log.segments.last() > 2);
             std::string listed;
             const SegmentIndex index = stored_index();
             for (const SegmentRecord& segment : index.segments)
@@ -214,11 +218,11 @@ TEST_CASE("segments_stay_unpacked_without_room_but_stop_at_other_failures") {
         BlockLog log(2);
         for (const char* text : {"a", "b"}) log.append(text);
         process.volume.before_rename = [&](const std::string&, const std::string&) {
-            if (process.volume.find("/data/raft.2.packed")) throw DiskError::of_code("no", code);
+            if (process.volume.find("/data/raft.1.packed")) throw DiskError::of_code("no", code);
         };
         CHECK(disk_error_of([&] { log.append("c"); }).empty() == (code == ENOSPC));
         if (code == EIO) continue;
-        CHECK(names_in_data(process.volume) == "raft.1 raft.2 raft.3 raft.index synced");
+        CHECK(names_in_data(process.volume) == "raft.1 raft.2 raft.index synced");
         CHECK_NOTHROW(log.segments.require_files());
         CHECK(TextLog(2 * log_block).found == Texts{"a", "b", "c"});
     }
@@ -229,12 +233,12 @@ TEST_CASE("segments_are_packed_with_the_batches_of_an_earlier_process") {
     BlockLog(3).append("a");
     TextLog log(3 * log_block);
     for (const char* text : {"b", "c", "d"}) log.append(text);
-    CHECK(names_in_data(process.volume) == "raft.1 raft.2.packed raft.3 raft.index spare.2 synced");
-    CHECK(bytes_at(process.volume, "/data/raft.2.packed").size() == 3 * (second_head + 1));
-    CHECK(stored_index().segments.at(1).size == 3 * (second_head + 1));
+    CHECK(names_in_data(process.volume) == "raft.1.packed raft.2 raft.index spare.1 synced");
+    CHECK(bytes_at(process.volume, "/data/raft.1.packed").size() == 3 * (second_head + 1));
+    CHECK(stored_index().segments.at(0).size == 3 * (second_head + 1));
 
     // A loss of power may leave a hint that still counts the padding.
-    SyncedSize<SimulatedDisk>("/data").write(log.segments.marker(), 2, 2 * log_block);
+    SyncedSize<SimulatedDisk>("/data").write(log.segments.marker(), 1, 2 * log_block);
     CHECK(TextLog(3 * log_block).found == Texts{"a", "b", "c", "d"});
 }
 
@@ -365,14 +369,14 @@ TEST_CASE("segments_in_a_spare_file_tell_old_batches_from_torn_and_damaged_ones"
         DataProcess process;
         BlockLog log(4);
         for (int batch = 0; batch < 8; ++batch) log.append(large);
-        log.segments.remove_before(3);
+        log.segments.remove_before(2);
         for (const char* text : {"a", "b"}) log.append(text);
         process.volume.remove("/data/synced");
-        std::string& bytes = bytes_at(process.volume, "/data/raft.4");
+        std::string& bytes = bytes_at(process.volume, "/data/raft.3");
         REQUIRE(contains(bytes, large));
         if (harmed != "none") bytes[second_head + (harmed == "the last" ? log_block : 0)] = '?';
         if (harmed == "the first") {
-            CHECK(contains(refusal_of_log(), "raft.4 is damaged at byte 0"));
+            CHECK(contains(refusal_of_log(), "raft.3 is damaged at byte 0"));
             continue;
         }
         const TextLog again(4 * log_block);
@@ -387,7 +391,7 @@ TEST_CASE("segments_rewrite_at_a_start_only_a_last_batch_that_the_disk_lacks") {
         DataProcess process;
         BlockLog log(8);
         for (const char* text : {"a", "b", "c"}) log.append(text);
-        const auto segment = process.volume.find("/data/raft.2");
+        const auto segment = process.volume.find("/data/raft.1");
         if (!is_on_disk) segment->durable.resize(2 * log_block);  // As after a sync that failed.
         std::string written;
         before_operation(process.volume, 3, [&] {

@@ -7,10 +7,9 @@ namespace {
 
 using namespace storage_tests;
 
-/// The test takes the place of the loop. The log has the second format.
+/// The test takes the place of the loop.
 struct Loop : Directory {
     explicit Loop(Volume::Appends way = Volume::Appends::direct_on_loop) : Directory(way) {
-        options.cluster_version_of_log_blocks = first_cluster_version;
         options.cluster_version_max = 5;
         open();
     }
@@ -350,7 +349,7 @@ TEST_CASE("disk_storage_closes_once_and_after_the_sync_that_is_on") {
         CHECK(!loop.storage->sync());
         loop.storage->close();
         CHECK(loop.storage->sync() == true);
-        CHECK(names_in_data(loop.process.volume) == "lock raft.2 raft.index replica");
+        CHECK(names_in_data(loop.process.volume) == "lock raft.1 raft.index replica");
         CHECK(count_operations(loop.process.volume, [&] { loop.storage.reset(); }) == 0);
         loop.open();
         CHECK(loop.storage->load().term.value == loop.term);
@@ -358,14 +357,14 @@ TEST_CASE("disk_storage_closes_once_and_after_the_sync_that_is_on") {
 }
 
 TEST_CASE("disk_storage_looks_for_its_other_files_once_a_second") {
-    for (const std::string name : {"lock", "raft.index", "raft.2", "replica", "snapshot"}) {
+    for (const std::string name : {"lock", "raft.index", "raft.1", "replica", "snapshot"}) {
         CAPTURE(name);
         Loop loop;
         loop.storage->write_snapshot(snapshot_at(1));
         loop.enable_direct_appends();
         loop.process.run_for(900ms);
         loop.process.volume.remove("/data/" + name);
-        if (name != "raft.2") {
+        if (name != "raft.1") {
             CHECK(loop.is_ever_direct([] {}));
             loop.storage->compact({});  // For the thread.
             loop.sync_directly();
@@ -434,17 +433,16 @@ TEST_CASE("disk_storage_ends_a_direct_append_when_its_loop_polls") {
 TEST_CASE("disk_storage_begins_a_new_segment_between_direct_appends") {
     DataProcess process;
     StorageOptions options = options_of_data();
-    options.cluster_version_of_log_blocks = first_cluster_version;
     options.segment_bytes = 5 * log_block;
     Stored storage(options, [] {});
     storage.enable_direct_appends();
     for (std::uint64_t index = 1; index <= 11; ++index) {
-        CHECK((process.volume.find("/data/raft.3") != nullptr) == (index > 6));
+        CHECK((process.volume.find("/data/raft.2") != nullptr) == (index > 6));
         storage.append({index}, {entry_with(1, std::string(70, 'x'))});
         storage.sync_and_wait();
     }
     CHECK(storage.figures().direct_appends > 0);
-    CHECK(names_in_data(process.volume, "raft.") == "raft.2 raft.3 raft.4 raft.index");
+    CHECK(names_in_data(process.volume, "raft.") == "raft.1 raft.2 raft.3 raft.index");
 }
 
 TEST_CASE("disk_storage_shows_the_newest_snapshot_on_its_way_to_the_disk") {
@@ -544,13 +542,13 @@ TEST_CASE("disk_storage_writes_nothing_into_a_directory_that_it_has_not_locked")
 TEST_CASE("disk_storage_ends_no_sync_before_the_batch_is_durable_and_hinted_at") {
     Loop loop;
     loop.enable_direct_appends();
-    const auto segment = loop.process.volume.find("/data/raft.2");
+    const auto segment = loop.process.volume.find("/data/raft.1");
     const std::string marker = Origin::read_from<SimulatedDisk>("/data")->log_marker;
     const SyncedSize<SimulatedDisk> hint("/data");
-    const std::uint64_t first = hint.read(marker, 2);
+    const std::uint64_t first = hint.read(marker, 1);
     for (std::uint64_t batch = 1; batch <= 90; ++batch) {
         loop.sync_directly();
         REQUIRE(segment->unsynced.empty());
-        REQUIRE(hint.read(marker, 2) == first + batch * log_block);
+        REQUIRE(hint.read(marker, 1) == first + batch * log_block);
     }
 }

@@ -1,6 +1,7 @@
 // Each sync of the storage, and each order of write, sync and rename: whatever a loss of power
 // leaves at any operation of the disk can be opened, and holds all that was promised by then.
 #include "little_raft/node/storage/checkpoint_files.hpp"
+#include "tests/node/fixtures/first_log_format.hpp"
 #include "tests/node/fixtures/snapshot_file.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
@@ -14,6 +15,11 @@ struct WatchedLog {
     explicit WatchedLog(std::uint64_t its_segment_bytes) : segment_bytes(its_segment_bytes) {}
 
     void open() { log.emplace(segment_bytes); }
+    void reopen_in_first_format() {
+        log.reset();
+        convert_to_first_format<SimulatedDisk>("/data");
+        open();
+    }
     void watch() {
         losses.emplace(process.volume, [this](Volume&) { check(TextLog(segment_bytes).found); });
     }
@@ -93,18 +99,17 @@ TEST_CASE("power_loss_leaves_no_index_that_names_a_lost_segment") {
         site.open();
         site.append(1);
         site.append(1);
-        site.log->segments.use_second_format();
+        site.reopen_in_first_format();
         site.watch();
         site.append(large);
         CHECK(site.names("raft.") == "raft.1 raft.2 raft.index");
     }
     SUBCASE("a spare file") {
         site.open();
-        site.log->segments.use_second_format();
         for (int batch = 0; batch < 4; ++batch) site.append(large);
         site.removable = 2;
-        site.log->segments.remove_before(3);
-        REQUIRE(site.names("spare.") == "spare.2");
+        site.log->segments.remove_before(2);
+        REQUIRE(site.names("spare.") == "spare.1");
         site.watch();
         site.append(large);
         CHECK(site.names("spare.") == "");
@@ -114,19 +119,18 @@ TEST_CASE("power_loss_leaves_no_index_that_names_a_lost_segment") {
 TEST_CASE("power_loss_leaves_a_segment_or_its_packed_copy") {
     WatchedLog site(2 * log_block);
     site.open();
-    site.log->segments.use_second_format();
     site.append(1);
     site.append(1);
     site.watch();
     site.append(1);
-    CHECK(site.names("raft.") == "raft.1 raft.2.packed raft.3 raft.index");
+    CHECK(site.names("raft.") == "raft.1.packed raft.2 raft.index");
 }
 
 TEST_CASE("power_loss_leaves_no_index_that_names_a_removed_segment") {
     WatchedLog site(2 * log_block);
     site.open();
     site.append(1);
-    site.log->segments.use_second_format();
+    site.reopen_in_first_format();
     for (const std::size_t size : {large, large, std::size_t{1}, std::size_t{1}, large})
         site.append(size);
     REQUIRE(site.names("raft.") == "raft.1 raft.2 raft.3.packed raft.4 raft.index");
@@ -138,71 +142,63 @@ TEST_CASE("power_loss_leaves_no_index_that_names_a_removed_segment") {
 }
 
 TEST_CASE("power_loss_after_a_clean_stop_leaves_a_log_that_notices_damage") {
-    for (const bool has_second_format : {false, true}) {
-        WatchedLog site(8 * log_block);
-        site.open();
-        if (has_second_format) site.log->segments.use_second_format();
-        site.append(large);
-        site.watch();
-        site.append(large);
-        site.log->segments.seal();
-        site.losses->check_now();
-        const std::string path = has_second_format ? "/data/raft.2" : "/data/raft.1";
-        site.losses.emplace(site.process.volume, [&](Volume& left) {
-            std::string& bytes = bytes_at(left, path);
-            CHECK(bytes.size() == (has_second_format ? 2 * log_block : 2 * (24 + large)));
-            bytes.at(bytes.rfind('b')) = '?';
-            CHECK(contains(disk_error_of([] { TextLog{8 * log_block}; }), "is damaged"));
-        });
-        site.losses->check_now();
-    }
+    WatchedLog site(8 * log_block);
+    site.open();
+    site.append(large);
+    site.watch();
+    site.append(large);
+    site.log->segments.seal();
+    site.losses->check_now();
+    site.losses.emplace(site.process.volume, [&](Volume& left) {
+        std::string& bytes = bytes_at(left, "/data/raft.1");
+        CHECK(bytes.size() == 2 * log_block);
+        bytes.at(bytes.rfind('b')) = '?';
+        CHECK(contains(disk_error_of([] { TextLog{8 * log_block}; }), "is damaged"));
+    });
+    site.losses->check_now();
 }
 
 // The replica acts on all batches that it finds, also on one whose sync never succeeded.
 TEST_CASE("power_loss_takes_nothing_that_a_start_has_read") {
-    for (const bool has_second_format : {false, true})
-        for (const bool sync_fails : {false, true}) {
-            WatchedLog site(8 * log_block);
-            site.open();
-            if (has_second_format) site.log->segments.use_second_format();
-            site.append(large);
-            site.append(large);
-            if (sync_fails)
-                site.process.volume.faults.operations_until_error = 2;
-            else
-                before_operation(site.process.volume, 2,
-                                 [&] { throw DiskError("cannot sync: the process was killed"); });
-            CHECK(contains(disk_error_of([&] { site.append(large); }), "cannot sync"));
-            site.log.reset();
-            site.watch();
-            site.open();
-            CHECK(site.log->found == site.written);
-            site.acknowledge();
-        }
+    for (const bool sync_fails : {false, true}) {
+        WatchedLog site(8 * log_block);
+        site.open();
+        site.append(large);
+        site.append(large);
+        if (sync_fails)
+            site.process.volume.faults.operations_until_error = 2;
+        else
+            before_operation(site.process.volume, 2,
+                             [&] { throw DiskError("cannot sync: the process was killed"); });
+        CHECK(contains(disk_error_of([&] { site.append(large); }), "cannot sync"));
+        site.log.reset();
+        site.watch();
+        site.open();
+        CHECK(site.log->found == site.written);
+        site.acknowledge();
+    }
 }
 
 TEST_CASE("power_loss_during_a_start_after_a_kill_tears_no_acknowledged_batch") {
-    for (const bool has_second_format : {false, true})
-        for (std::uint64_t operation = 1; operation <= 8; ++operation)
-            for (int draw = 0; draw < 10; ++draw) {
-                CAPTURE(operation);
-                WatchedLog site(8 * log_block);
-                site.open();
-                if (has_second_format) site.log->segments.use_second_format();
-                site.append(large);
-                site.append(large);
-                site.log.reset();
-                Random random(static_cast<std::uint64_t>(draw));
-                Volume& volume = site.process.volume;
-                before_operation(volume, operation, [&] {
-                    volume.lose_power(random);
-                    throw DiskError("the power has failed");
-                });
-                disk_error_of([&] { site.open(); });
-                volume.faults = {};
-                site.open();
-                CHECK(site.log->found == site.written);
-            }
+    for (std::uint64_t operation = 1; operation <= 8; ++operation)
+        for (int draw = 0; draw < 10; ++draw) {
+            CAPTURE(operation);
+            WatchedLog site(8 * log_block);
+            site.open();
+            site.append(large);
+            site.append(large);
+            site.log.reset();
+            Random random(static_cast<std::uint64_t>(draw));
+            Volume& volume = site.process.volume;
+            before_operation(volume, operation, [&] {
+                volume.lose_power(random);
+                throw DiskError("the power has failed");
+            });
+            disk_error_of([&] { site.open(); });
+            volume.faults = {};
+            site.open();
+            CHECK(site.log->found == site.written);
+        }
 }
 
 TEST_CASE("power_loss_during_a_first_start_leaves_a_directory_that_opens") {
@@ -278,19 +274,14 @@ TEST_CASE("power_loss_leaves_identity_then_snapshot_then_cut_log") {
 TEST_CASE("power_loss_leaves_no_entry_without_the_cluster_version_that_it_needs") {
     DataProcess process;
     StorageOptions options = options_of_data();
-    options.cluster_version_max = options.cluster_version_of_log_blocks = 3;
+    options.cluster_version_max = 3;
     Stored storage(options, [] {});
     bool is_synced = false;
-    PowerLosses losses(process.volume, [&](Volume& left) {
-        const bool has_second_format =
-            bytes_at(left, "/data/raft.index").starts_with("little_raft log 2");
+    PowerLosses losses(process.volume, [&](Volume&) {
         Stored again(options, [] {});
         const auto found = again.load();
-        if (has_second_format || !found.entries.empty()) CHECK(again.cluster_version() == 3);
-        if (is_synced) {
-            CHECK(has_second_format);
-            CHECK(found.entries.size() == 2);
-        }
+        if (!found.entries.empty()) CHECK(again.cluster_version() == 3);
+        if (is_synced) CHECK(found.entries.size() == 2);
         CHECK(found.voted_for.has_value() == !found.entries.empty());
     });
     storage.save_vote({1}, ReplicaId{2});
@@ -303,7 +294,6 @@ TEST_CASE("power_loss_leaves_no_entry_without_the_cluster_version_that_it_needs"
 TEST_CASE("power_loss_takes_no_direct_append") {
     DataProcess process;
     StorageOptions options = options_of_data();
-    options.cluster_version_of_log_blocks = first_cluster_version;
     Stored storage(options, [] {});
     storage.enable_direct_appends();
     Term acknowledged;

@@ -14,6 +14,7 @@
 
 #include "little_raft/node/cluster/membership/recovery.hpp"
 #include "little_raft/node/storage/storage.hpp"
+#include "tests/node/fixtures/first_log_format.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 #include "tests/node/fixtures/subject.hpp"
 
@@ -28,15 +29,12 @@ using Files = std::map<std::string, std::string>;
 
 constexpr std::uint64_t block = node::detail::Tuning().log_block_bytes;
 
-/// A log that takes the second format with cluster version 2.
 struct OpenLog {
     explicit OpenLog(const std::string& directory, std::uint64_t segment_bytes = 4 * block)
         : storage({.directory = directory,
                    .id = {1},
                    .on_event = [this](const Event& event) { note(event); },
-                   .segment_bytes = segment_bytes,
-                   .cluster_version_max = 2,
-                   .cluster_version_of_log_blocks = 2},
+                   .segment_bytes = segment_bytes},
                   [] {}),
           found(storage.load()),
           last(found.last_included.index.value + found.entries.size()) {}
@@ -64,8 +62,8 @@ struct OpenLog {
 
 /// A batch with so many bytes fills most of a block, so its segment is not packed.
 constexpr std::size_t large = 3500;
-/// In the first format, a segment of `short_segment` bytes takes three batches with `tiny` bytes.
-constexpr std::size_t tiny = 4, short_segment = 100;
+/// A segment of `short_segment` bytes takes three batches with `tiny` bytes.
+constexpr std::size_t tiny = 4, short_segment = 3 * block;
 
 Files files_in(const std::string& directory, std::string_view prefix = "") {
     Files files;
@@ -126,7 +124,7 @@ void check_contract(StorageOptions options, std::size_t rounds) {
     CHECK_MESSAGE(check.passed, check.text);
 }
 
-/// Six batches in two segments, and a snapshot.
+/// Six batches in two segments of the first format, and a snapshot.
 struct Small {
     Files early, crashed, stopped;
     std::size_t last_begins, last_ends;
@@ -134,33 +132,37 @@ struct Small {
     Small() {
         Scratch scratch;
         std::optional<OpenLog> log(std::in_place, scratch.path, short_segment);
-        early = files_in(scratch.path);
         log->storage.save_snapshot({{{1}, {1}}, SharedBytes(std::string("text"))});
         log->append(6, tiny);
-        crashed = files_in(scratch.path);
         log.reset();
+        SegmentIndex index = convert_to_first_format<PosixDisk>(scratch.path);
         stopped = files_in(scratch.path);
         last_ends = stopped.at("raft.2").size();
         last_begins = last_ends / 3 * 2;
+        index.segments.back().size = 0;
+        index.write_to<PosixDisk>(scratch.path);
+        SyncedSize<PosixDisk>(scratch.path).write(index.marker, 2, last_begins);
+        crashed = files_in(scratch.path);
+        SegmentIndex{index.marker, {{1}}}.write_to<PosixDisk>(scratch.path);
+        early = files_in(scratch.path);
         REQUIRE(!stopped.contains("raft.3"));
         REQUIRE(entries_of(crashed) == 6);
         REQUIRE(entries_of(stopped) == 6);
     }
 };
 
-/// Entries 9 to 12 are in raft.4. Entries 13 and 14 are in raft.5, which has been raft.3 before.
+/// Entries 9 to 12 are in raft.3. Entries 13 and 14 are in raft.4, which has been raft.2 before.
 Files crashed_in_reused_segment() {
     Scratch scratch;
     OpenLog log(scratch.path);
-    log.storage.raise_cluster_version(2);
     log.append(11, large);
     log.storage.compact({{1}, {8}});
     log.append(1, large);
     const Files before = files_in(scratch.path);
     log.append(2, large);
     Files files = files_in(scratch.path);
-    REQUIRE((files.at("raft.5").substr(2 * block) == before.at("spare.3").substr(2 * block)));
-    REQUIRE(!files.contains("spare.3"));
+    REQUIRE((files.at("raft.4").substr(2 * block) == before.at("spare.2").substr(2 * block)));
+    REQUIRE(!files.contains("spare.2"));
     return files;
 }
 
@@ -198,10 +200,7 @@ bool has_direct_writes(const std::string& directory) {
 }
 
 /// Afterwards the last segment has written blocks ahead.
-void warm_up(OpenLog& log) {
-    log.storage.raise_cluster_version(2);
-    log.append(40, 10);
-}
+void warm_up(OpenLog& log) { log.append(40, 10); }
 
 /// From now on, this call fails in this thread and in the threads that it starts.
 bool forbid(std::uint32_t call, std::uint32_t error) {
@@ -217,9 +216,9 @@ bool forbid(std::uint32_t call, std::uint32_t error) {
 }  // namespace
 
 TEST_CASE("storage_contract") {  // Labels: long_with_sanitizers
-    for (const std::uint64_t bytes : {1u, 300u, 1'000'000u})
+    for (const std::uint64_t bytes : {std::uint64_t{1}, 3 * block, 1000 * block})
         check_contract({.directory = {}, .id = {1}, .on_event = {}, .segment_bytes = bytes},
-                       /*rounds=*/10);
+                       /*rounds=*/3);
 }
 
 TEST_CASE("storage_each_byte") {
@@ -282,7 +281,7 @@ TEST_CASE("storage_file_gone") {
          {"raft.1", "raft.2", "raft.index", "replica", "snapshot", "lock"}) {
         Scratch scratch;
         OpenLog(scratch.path, short_segment).storage.write_snapshot({});
-        OpenLog(scratch.path, short_segment).append(4, tiny);
+        OpenLog(scratch.path, short_segment).append(4, large);
         OpenLog log(scratch.path, short_segment);  // Its first sync checks all files.
         REQUIRE(fs::remove(scratch.path + "/" + name));
         CHECK_THROWS_AS(log.append(1, tiny), DiskError);
@@ -312,7 +311,7 @@ TEST_CASE("storage_without_descriptors") {  // Labels: no_ubsan
         taken.clear();
         setrlimit(RLIMIT_NOFILE, &usual);
         log->append(1, tiny);
-        CHECK(!files_in(scratch.path).contains("raft.1"));
+        CHECK(files_in(scratch.path, "raft.1").empty());
         log.emplace(scratch.path, short_segment);
         CHECK(log->found.entries.size() == 8);
         CHECK(log->storage.session() == 7);
@@ -355,12 +354,13 @@ TEST_CASE("storage_wrong_files") {
 
 TEST_CASE("storage_bounded") {
     Scratch scratch;
-    std::optional<OpenLog> log(std::in_place, scratch.path, 500U);
+    std::optional<OpenLog> log(std::in_place, scratch.path, 15 * block);
     CHECK_THROWS_AS(OpenLog{scratch.path}, DiskError);
     for (std::uint64_t index = 1; index <= 500; ++index) {
         if (index % 20 == 0) log->storage.compact({{1}, {index - 10}});
         log->append(1, tiny);
-        REQUIRE(files_in(scratch.path).size() <= 4 + 4);  // Four are segments.
+        const std::size_t spares = files_in(scratch.path, "spare.").size();
+        REQUIRE(files_in(scratch.path).size() - spares <= 4 + 4);  // Four are segments.
     }
     log.reset();
     CHECK(OpenLog(scratch.path).found.entries.size() == 10);
@@ -404,27 +404,15 @@ TEST_CASE("recovery_skips_overruled_entries") {
     }
 }
 
-// ----- The second format -------------------------------------------------------------------------
+// ----- Blocks ------------------------------------------------------------------------------------
 
-TEST_CASE("log_second_format_keeps_the_contract") {  // Labels: long_with_sanitizers
-    for (const std::uint64_t bytes : {std::uint64_t{1}, 3 * block, 1000 * block})
-        check_contract({.directory = {},
-                        .id = {1},
-                        .on_event = {},
-                        .segment_bytes = bytes,
-                        .cluster_version_of_log_blocks = 1},
-                       /*rounds=*/3);
-}
-
-TEST_CASE("log_second_format_waits_for_its_cluster_version") {
+TEST_CASE("log_with_both_formats_notices_damage_in_either") {
     Scratch scratch;
+    OpenLog(scratch.path).append(3, 10);
+    convert_to_first_format<PosixDisk>(scratch.path);
     OpenLog log(scratch.path);
-    log.append(3, 10);
-    CHECK(files_in(scratch.path).at("raft.index").starts_with("little_raft log 1\n"));
-    log.storage.raise_cluster_version(2);
     log.append(2, 10);
     const Files both = files_in(scratch.path);
-    CHECK(both.at("raft.index").starts_with("little_raft log 2\n"));
     CHECK(both.at("raft.1").size() < block);
     CHECK(both.at("raft.2").size() % block == 0);
     CHECK(start_on(both) == "5");
@@ -439,29 +427,28 @@ TEST_CASE("log_reused_segment_tells_torn_writes_from_damage") {
     without_hint.erase("synced");
     for (std::size_t at = 0; at < block; at += at < 40 ? 1 : 97) {
         CAPTURE(at);
-        CHECK(start_on(flipped(crashed, "raft.4", 3 * block + at)) == "refused");
-        CHECK(start_on(flipped(without_hint, "raft.5", at)) == "refused");
+        CHECK(start_on(flipped(crashed, "raft.3", 3 * block + at)) == "refused");
+        CHECK(start_on(flipped(without_hint, "raft.4", at)) == "refused");
         const bool keeps_marker = at >= node::detail::log_marker_size;
-        CHECK(start_on(flipped(crashed, "raft.5", block + at)) ==
+        CHECK(start_on(flipped(crashed, "raft.4", block + at)) ==
               (keeps_marker ? "13 with a warning" : "13"));
-        CHECK(start_on(flipped(crashed, "raft.5", 2 * block + at)) == "14");
+        CHECK(start_on(flipped(crashed, "raft.4", 2 * block + at)) == "14");
     }
     Files lost_tail = crashed;
-    lost_tail["raft.5"] = crashed.at("spare.2");
+    lost_tail["raft.4"] = crashed.at("spare.1");
     CHECK(start_on(lost_tail) == "refused");
 }
 
 TEST_CASE("log_outdated_index_is_no_unfinished_reuse") {
     Files unfinished = crashed_in_reused_segment();
-    unfinished["raft.6"] = unfinished.at("spare.2");
+    unfinished["raft.5"] = unfinished.at("spare.1");
     CHECK(start_on(unfinished) == "14");
 
     Scratch scratch;
     OpenLog log(scratch.path);
-    log.storage.raise_cluster_version(2);
     log.append(4, large);
     const std::string index = files_in(scratch.path).at("raft.index");
-    for (const char* newer : {"raft.3", "raft.3.packed"}) {
+    for (const char* newer : {"raft.2", "raft.2.packed"}) {
         log.append(4, 10);
         Files outdated = files_in(scratch.path);
         REQUIRE(outdated.contains(newer));
@@ -474,7 +461,6 @@ TEST_CASE("log_spare_files_are_bounded") {
     const std::uint64_t bound = node::detail::Tuning().spare_segments_max * 4 * block;
     Scratch scratch;
     OpenLog log(scratch.path);
-    log.storage.raise_cluster_version(2);
     log.append(200, large);
     log.storage.compact({{1}, {199}});
     log.append(1, large);
@@ -491,15 +477,14 @@ TEST_CASE("log_spare_files_are_bounded") {
 TEST_CASE("log_packs_small_batches_again_after_large_batches") {
     Scratch scratch;
     OpenLog log(scratch.path, 32 * block);
-    log.storage.raise_cluster_version(2);
     log.append(32, large);
     for (int segment = 0; segment < 3; ++segment) {
         log.append(1, large);
         log.append(31, 10);
     }
     log.append(1, 10);
-    // raft.3 follows large batches, so its first large batch has ended the copy.
-    for (const char* name : {"raft.2", "raft.3", "raft.4.packed", "raft.5.packed"})
+    // raft.2 follows large batches, so its first large batch has ended the copy.
+    for (const char* name : {"raft.1", "raft.2", "raft.3.packed", "raft.4.packed"})
         CHECK_MESSAGE(fs::exists(scratch.path + "/" + name), std::string(name));
 }
 
@@ -508,7 +493,6 @@ TEST_CASE("log_of_small_batches_is_packed") {
     Scratch scratch;
     for (int start = 0; start < 4; ++start) {
         OpenLog log(scratch.path, segment_bytes);
-        log.storage.raise_cluster_version(2);
         log.append(count / 4, 10);
         // The last segment and a spare file, each with its zeros.
         CHECK(bytes_in(files_in(scratch.path)) < 64 * count + 4 * segment_bytes);
@@ -553,7 +537,7 @@ TEST_CASE("log_direct_append_notices_a_missing_file") {
         OpenLog log(directory, segment_bytes_default);
         log.storage.enable_direct_appends();
         warm_up(log);
-        if (how == "deleted") fs::remove(directory + "/raft.2");
+        if (how == "deleted") fs::remove(directory + "/raft.1");
         if (how != "deleted") fs::rename(directory, away);
         if (how == "replaced by a copy") fs::copy(away, directory);
         CHECK_THROWS_AS(log.append(1, 10), DiskError);
@@ -583,9 +567,9 @@ TEST_CASE("log_notices_a_lost_tail_right_after_direct_appends") {
     for (int round = 0; round < 8; ++round) {
         log.append(2, 10);
         Files killed = files_in(scratch.path);
-        killed.at("raft.2").resize((log.last - 1) * block);
+        killed.at("raft.1").resize((log.last - 1) * block);
         CHECK(start_on(killed) == std::to_string(log.last - 1));
-        killed.at("raft.2").resize((log.last - 2) * block);
+        killed.at("raft.1").resize((log.last - 2) * block);
         CHECK(start_on(killed) == "refused");
     }
 }

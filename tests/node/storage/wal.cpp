@@ -11,8 +11,7 @@ using Appends = Volume::Appends;
 /// last batch must be noticed.
 class Model {
  public:
-    Model(std::uint64_t seed, Appends way, bool has_second_format)
-        : process_(seed), has_second_format_(has_second_format) {
+    Model(std::uint64_t seed, Appends way) : process_(seed) {
         process_.volume.appends = way;
         open();
     }
@@ -92,7 +91,6 @@ class Model {
         storage_.reset();
         process_.restart();
         StorageOptions options{"/data", {1}, "test", {}, {}, 32 * log_block};
-        if (has_second_format_) options.cluster_version_of_log_blocks = first_cluster_version;
         storage_.emplace(options, [] {});
         storage_->enable_direct_appends();
         REQUIRE(describe(storage_->load()) == describe(expected_));
@@ -111,7 +109,6 @@ class Model {
 
     SimulatedProcess process_;
     Random& random_ = process_.random;
-    bool has_second_format_;
     StoredState<Proposal, Membership> expected_ = {};
     std::uint64_t entries_made_ = 0;
     std::string last_text_;
@@ -146,8 +143,8 @@ TEST_CASE("storage_removes_a_segment_with_its_last_entry") {
         directory.storage->sync_and_wait();
         return names_in_data(directory.process.volume, "raft.");
     };
-    CHECK(segments_after(1) == "raft.1 raft.2 raft.3 raft.index");
-    CHECK(segments_after(2) == "raft.2 raft.3 raft.4 raft.index");
+    CHECK(segments_after(1) == "raft.1.packed raft.2.packed raft.3 raft.index");
+    CHECK(segments_after(2) == "raft.2.packed raft.3.packed raft.4 raft.index");
     CHECK(segments_after(4) == "raft.5 raft.index");
 }
 
@@ -201,10 +198,8 @@ TEST_CASE("log_equals_a_list") {
          {Appends::through_cache, Appends::direct_in_job, Appends::direct_on_loop})
         for (std::uint64_t seed = 1; seed <= 4; ++seed) {
             INFO("way ", static_cast<int>(way), ", seed ", seed);
-            const bool has_second_format = seed > 1;
-            Model model(seed, way, has_second_format);
+            Model model(seed, way);
             for (int step = 0; step < 300; ++step) model.step();
-            CHECK((model.direct_appends() > 0) ==
-                  (has_second_format && way == Appends::direct_on_loop));
+            CHECK((model.direct_appends() > 0) == (way == Appends::direct_on_loop));
         }
 }

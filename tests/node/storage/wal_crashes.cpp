@@ -3,6 +3,7 @@
 //
 // Group: node
 // Labels: slow long_with_sanitizers
+#include "tests/node/fixtures/first_log_format.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 
 #if defined(BLOCK_SIZE) || defined(TMPFS_MAGIC)
@@ -25,7 +26,14 @@ std::string command_at(std::uint64_t index) {
 /// A volume, and the processes that write a log to it one after the other.
 class Site : public SimulatedProcess {
  public:
-    Site(Volume::Appends way, std::uint64_t seed) : SimulatedProcess(seed) { volume.appends = way; }
+    Site(Volume::Appends way, std::uint64_t seed) : SimulatedProcess(seed) {
+        volume.appends = way;
+        {
+            Stored storage(options(), [] {});
+            for (const std::uint64_t index : {1U, 2U}) append(storage, index);
+        }
+        convert_to_first_format<SimulatedDisk>("/data");
+    }
 
     /// Checks what is there, and appends the remaining entries. False: the disk has stopped it.
     bool run() {
@@ -51,7 +59,7 @@ class Site : public SimulatedProcess {
         auto note = [this](const Event& event) {
             if (event.level >= Event::warning) warnings += event.text;
         };
-        return {"/data", {1}, "test", {}, note, 6 * log_block, false, 2, 2};
+        return {"/data", {1}, "test", {}, note, 6 * log_block};
     }
 
     /// Returns the last index.
@@ -61,15 +69,11 @@ class Site : public SimulatedProcess {
             REQUIRE(to_bytes(std::get<Proposal>(entry.command)) ==
                     to_bytes(std::get<Proposal>(entry_with(1, command_at(++index)).command)));
         REQUIRE(index >= acknowledged_);
-        const std::string index_file = volume.find("/data/raft.index")->visible;
-        const auto origin = Origin::read_from<SimulatedDisk>("/data");
-        REQUIRE((index_file.starts_with("little_raft log 1") || origin->cluster_version == 2));
         return acknowledged_ = index;
     }
 
     void append(Stored& storage, std::uint64_t index) {
         if (free_bytes) volume.faults.capacity = volume.bytes_used() + *free_bytes;
-        if (index >= 3) storage.raise_cluster_version(2);
         if (compacts && index % 10 == 0) storage.compact({{1}, {index - 2}});
         storage.append({index}, {entry_with(1, command_at(index))});
         storage.sync_and_wait();

@@ -33,7 +33,7 @@ struct Origin {
     std::string identity;
     /// A recovery has drawn this identity. No other identity may replace `identity`.
     std::string next_identity;
-    // Version 0.1.0b ignores the following, and drops them when it writes the file.
+    // The files of version 0.1.0b end here.
     BootstrapMark mark = {};
     /// The addresses from which a recovery has moved this replica.
     std::set<std::string> former_addresses = {};
@@ -51,7 +51,7 @@ struct Origin {
     std::optional<Contradiction> contradiction = {};
     /// For so long after a start, a leader's lease may count on this replica. See LeaseGuard.
     std::chrono::nanoseconds lease_timeout = {};
-    // Version 0.7.0 ignores the following, and drops them when it writes the file.
+    // The files of version 0.7.0 end here.
     std::uint64_t hold_version = 0;  ///< The last --hold-version, or 0.
     /// The identity of the cluster from which a recovery has taken the data. See OldClusterWatch.
     std::string former_identity = {};
@@ -60,21 +60,12 @@ struct Origin {
     /// database does not count.
     bool awaits_first_start = false;
 
-    /// Safety: version 0.2.0 would ignore `forgotten`, and vote. It refuses this format.
-    static constexpr std::string_view format_with_forgotten = "little_raft replica 3\n";
-    /// Safety: version 0.3.0 would ignore `contradiction`, and overwrite the log.
-    static constexpr std::string_view format_with_contradiction = "little_raft replica 4\n";
+    /// The formats 1 to 4 differ only in this line.
+    static constexpr std::string_view first_line = "little_raft replica 4\n";
 
-    /// Version 0.7.0 writes the file only when a field that it knows changes, so it could run and
-    /// leave `awaits_first_start` set. The file therefore has this `lease_timeout` while that flag
-    /// is set. Version 0.7.0 replaces it in its first turns, and thereby drops the flag.
-    static constexpr std::chrono::nanoseconds lease_timeout_before_first_start{1};
-
-    /// Version 0.1.0b refuses the second format, which is written once the directory needs more
-    /// than the first cluster version.
     template <class Disk = PosixDisk>
     static BasicCheckedFile<Disk> file_in(const std::string& directory) {
-        return {directory + "/replica", "little_raft replica 1\n", "little_raft replica 2\n"};
+        return {directory + "/replica", first_line, "little_raft replica 3\n"};
     }
     template <class Disk>
     static std::optional<Origin> read_from(const std::string& directory) {
@@ -85,22 +76,17 @@ struct Origin {
         } catch (const DiskError& error) {
             if (error.code != 0) throw;
             // A damaged file, or a file of an unknown format, fails again in the same way.
-            file.format = format_with_forgotten;
-            file.other_format = format_with_contradiction;
+            file.format = "little_raft replica 2\n";
+            file.other_format = "little_raft replica 1\n";
             found = file.template read_value<Origin>();
         }
+        // Version 0.8.0 has stored a placeholder there.
         if (found && found->awaits_first_start) found->lease_timeout = {};
         return found;
     }
     template <class Disk>
     void write_to(const std::string& directory) const {
-        auto file = file_in<Disk>(directory);
-        if (cluster_version > detail::first_cluster_version) file.format = file.other_format;
-        if (forgotten) file.format = format_with_forgotten;
-        if (contradiction) file.format = format_with_contradiction;
-        Origin stored = *this;
-        if (awaits_first_start) stored.lease_timeout = lease_timeout_before_first_start;
-        file.write(to_bytes(stored));
+        file_in<Disk>(directory).write(to_bytes(*this));
     }
 };
 

@@ -31,7 +31,8 @@ struct SegmentIndex {
         return marker.size() == log_marker_size && !segments.back().is_packed;
     }
 
-    /// Version 0.2.0 refuses the second format, which is written once a segment has it.
+    /// A stored index keeps its first format until a segment is added, so that a start which is
+    /// refused after it has read the log changes no file.
     template <class Disk>
     static BasicCheckedFile<Disk> file_in(const std::string& directory) {
         return {directory + "/raft.index", "little_raft log 1\n", "little_raft log 2\n"};

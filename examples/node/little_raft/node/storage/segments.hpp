@@ -11,9 +11,8 @@
 // `synced` knows that the batch was whole. The index is written at each start, each clean stop and
 // each new segment.
 //
-// In the first format, batches share sectors. So the disk must leave the bytes outside a write as
-// they were, even when power fails during that write. In the second format, an append touches no
-// block of an earlier batch.
+// New segments have the second format, in which an append touches no block of an earlier batch. A
+// stored segment in the first format grows only while there is no descriptor for a new one.
 #ifndef LITTLE_RAFT_NODE_SEGMENTS_HPP
 #define LITTLE_RAFT_NODE_SEGMENTS_HPP
 
@@ -56,7 +55,6 @@ class BasicSegments {
         }
         if (!stored->is_consistent()) throw DiskError::of_damage(index_path() + " is damaged");
         index_ = std::move(*stored);
-        uses_second_format_ = index_.segments.back().has_second_format();
         for (SegmentRecord& segment : index_.segments) read(segment, log, on_batch);
         if (access_ == LogAccess::read_only) return;
         seal();
@@ -74,10 +72,6 @@ class BasicSegments {
                            segment.is_packed ? packed_suffix : "");
     }
 
-    /// The next batch begins a segment in the second format. Version 0.2.0 cannot open the log
-    /// afterwards.
-    void use_second_format() { uses_second_format_ = true; }
-
     /// True: it has removed files.
     bool adapt_to(RoomLevel level) {
         has_little_room_ = level >= RoomLevel::little;
@@ -88,7 +82,7 @@ class BasicSegments {
     bool is_segment_due() const {
         const SegmentRecord& segment = index_.segments.back();
         return segment.size >= segment_bytes_ / (has_little_room_ ? small_segment_divisor : 1) ||
-               segment.has_second_format() != uses_second_format_;
+               !segment.has_second_format();
     }
 
     /// The batch is durable when this returns.
@@ -217,19 +211,16 @@ class BasicSegments {
 
     void begin_segment(std::uint64_t number) {
         if (writer_) writer_->require_in_place();
-        SegmentRecord next{.number = number,
-                           .block_bytes = uses_second_format_ ? Disk::tuning().log_block_bytes : 0};
+        SegmentRecord next{.number = number, .block_bytes = Disk::tuning().log_block_bytes};
         const std::string path = path_of(next);
         Disk::remove(path);  // An earlier attempt may have lacked descriptors.
         next.is_reused = spares_.reuse_as(path);
         auto file = std::make_unique<File>(path, O_WRONLY | O_CREAT);
         // Safety: the index never names a file that a crash can lose.
         File(directory_, O_RDONLY | O_DIRECTORY).sync();
-        const bool trims = writer_ && !index_.segments.back().has_second_format();
         SegmentIndex longer = index_;
         longer.segments.push_back(next);
         replace_index(std::move(longer));
-        if (trims) writer_->trim();
         PackedCopy copy(next, segment_bytes_, writer_ && writer_->has_large_batches());
         writer_.emplace(std::move(file), next, BatchChain(marker(), next), std::move(copy),
                         buffer_);
@@ -282,7 +273,8 @@ class BasicSegments {
             if (!Disk::exists(next) || Disk::size_of(next) == 0) continue;
             std::string head(log_marker_size, '\0');
             File(next, O_RDONLY).read(0, head);
-            if (!uses_second_format_ || head == segment_marker(marker(), last() + 1))
+            if (!index_.segments.back().has_second_format() ||
+                head == segment_marker(marker(), last() + 1))
                 throw DiskError::of_damage(index_path() + " is older than " + next);
         }
     }
@@ -332,7 +324,7 @@ class BasicSegments {
     std::string directory_;
     std::uint64_t segment_bytes_;
     LogAccess access_;
-    bool uses_second_format_ = false, has_little_room_ = false;
+    bool has_little_room_ = false;
     SyncedSize<Disk> synced_{directory_};
     SpareSegments<Disk> spares_{directory_, segment_bytes_};
     SegmentIndex index_;

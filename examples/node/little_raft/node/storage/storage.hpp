@@ -63,8 +63,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         : ReplicaFile(options, {.write_soon = [this] { write_replica_file_soon(); },
                                 .fail = [this](const std::string& why) { fail(why); }}),
           ended_(std::move(ended)),
-          before_sync_(std::move(before_sync)),
-          cluster_version_of_log_blocks_(options.cluster_version_of_log_blocks) {
+          before_sync_(std::move(before_sync)) {
         if (this->was_found()) log_size({options.on_event});
         if (this->was_found() && !Disk::exists(directory_ + "/raft.index"))
             throw DiskError::of_damage(directory_ + "/raft.index is missing");
@@ -331,7 +330,6 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     struct Job : detail::LogChanges<T, Config> {
         std::shared_ptr<const Snapshot> snapshot;
         std::shared_ptr<Draft> received;
-        bool uses_log_blocks = false;
     };
 
     /// To encode a larger batch would hold up the loop for longer than to wake the thread.
@@ -378,8 +376,6 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         if (const auto first = job_.first; first && manages_room_)
             room_.next_snapshot().on_append(*first, *first + job_.entries.size() - 1,
                                             bytes_of_job());
-        // Safety: the job that records the version precedes this job.
-        job_.uses_log_blocks = this->cluster_version() >= cluster_version_of_log_blocks_;
         busy_ = works_ = true;
         sync_began_ = Disk::now();
         if (may_append_directly()) return begin_direct_append();
@@ -532,7 +528,6 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
             await_descriptors([this] { snapshots_.install(*job_.received); });
             room_.next_snapshot().on_found(job_.received->finished()->size());
         }
-        if (job_.uses_log_blocks) log_->segments().use_second_format();
         await_room([this] { return fits_job(); }, /*may_free_segments=*/true);
         log_->write(job_);
         if (Disk::now() >= next_file_check_) require_files();
@@ -555,7 +550,6 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     Time opened_ = Disk::now();
     std::function<void()> ended_, before_sync_;
     const std::string& directory_ = this->directory();
-    std::uint64_t cluster_version_of_log_blocks_;
     Snapshots snapshots_{directory_, this->lock()};
     std::mutex draft_mutex_;                           // Of write_snapshot.
     std::optional<detail::Wal<T, Config, Disk>> log_;  // For whoever runs the sync.

@@ -18,8 +18,6 @@ struct StorageOptions {
     bool restores = false;  ///< From its first file on, the directory is an unfinished restore.
     /// A directory that needs a later cluster version is refused.
     std::uint64_t cluster_version_max = detail::first_cluster_version;
-    /// Once the directory needs this cluster version, the log is written in its second format.
-    std::uint64_t cluster_version_of_log_blocks = UINT64_MAX;
     /// It replaces the stored hold, unless the application version is already above it.
     std::uint64_t hold_version = 0;
     /// Opening the directory does not count as the replica's first start, because an offline action

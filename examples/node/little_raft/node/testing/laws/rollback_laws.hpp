@@ -45,7 +45,12 @@ class RollbackLaws {
  private:
     static bool is_marked(const Computer& computer) {
         const auto file = computer.volume.find(std::string(Computer::directory) + "/replica");
-        return file && file->visible.starts_with(Origin::format_with_forgotten);
+        if (!file || file->visible.size() < Origin::first_line.size() + sha256_size) return false;
+        std::string_view content = file->visible;
+        content.remove_prefix(Origin::first_line.size());
+        content.remove_suffix(sha256_size);
+        const auto origin = from_bytes<Origin>(content);
+        return origin && origin->forgotten;
     }
 
     /// Whether any leader's earlier knowledge of this replica would prove a loss if it arrived now.
