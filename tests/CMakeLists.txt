@@ -22,10 +22,12 @@ if(LITTLE_RAFT_EXTENDED_TESTS AND NOT Python3_FOUND)
 endif()
 
 if(NOT DEFINED CMAKE_CXX_STANDARD)
-    set(CMAKE_CXX_STANDARD 23)
+    set(CMAKE_CXX_STANDARD 20) # The header's oldest standard, which also compiles fastest.
 endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
 include(support/tests.cmake)
+file(STRINGS compat/last_release last_release)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS compat/last_release)
 
 file(GLOB compiled_sources CONFIGURE_DEPENDS support/compiled/*.cpp)
 add_library(little_raft_test_compiled STATIC ${compiled_sources})
@@ -33,14 +35,15 @@ target_link_libraries(little_raft_test_compiled PRIVATE little_raft_test_setting
 
 # Files that instantiate the same templates share a program, unless a CI job needs only some of them. Any other file is a
 # program of its own.
-set(shared_programs replica storage simulator swarms watched)
+set(shared_programs replica storage simulator swarms watched clients)
 set(files_of_replica log parts progress quorum bad_input events health pacing reads regressions transfer transitions
-    part_memory timers applying_parts role_parts snapshot_parts steering stuck_leader empty_replicas)
+    part_memory timers applying_parts role_parts snapshot_parts steering stuck_leader empty_replicas colliding_ids exceptions)
 set(files_of_storage async_storage durability log_size lost_disk machines snapshots snapshot_window apply_steps
-    large_snapshots)
+    large_snapshots snapshot_requests stored_snapshots)
 set(files_of_simulator kit kit_costs kit_laws kit_members)
 set(files_of_swarms metamorphic swarm swarm_members)
-set(files_of_watched disk_costs interruptions kept_entries kept_log large_database learners)
+set(files_of_watched disk_costs interruptions kept_entries kept_log large_database learners ordinary_mistakes)
+set(files_of_clients answering file_storage_refusals session_faults together)
 
 file(GLOB sources CONFIGURE_DEPENDS addons/*.cpp kit/*.cpp properties/*.cpp protocol/*.cpp simulation/*.cpp unit/*.cpp)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${sources})

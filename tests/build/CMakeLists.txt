@@ -6,7 +6,8 @@ little_raft_add_script(budget lint tests/build/budget.py COMMAND "${CMAKE_CURREN
 little_raft_add_script(reference lint tests/docs/api/run)
 little_raft_add_script(job_table lint tests/build/job_table)
 little_raft_add_script(mutants_apply lint tests/build/mutants_apply)
-little_raft_add_script(tidy tidy tests/build/tidy)
+little_raft_add_script(tidy.changes tidy tests/build/tidy COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy" --since ${last_release})
+little_raft_add_script(tidy.all tidy tests/build/tidy LABELS nightly_only)
 
 little_raft_add_script(hygiene compilers tests/build/hygiene/run)
 little_raft_add_script(must-not-compile compilers tests/build/must_not_compile/run)

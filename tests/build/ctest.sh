@@ -5,7 +5,7 @@
 # shellcheck source=tests/build/tools_of_groups.sh
 source tests/build/tools_of_groups.sh
 
-compiler=g++ stdlib=libstdc++ std=23 build_type='' sanitize='' skipped=()
+compiler=g++ stdlib=libstdc++ std=20 build_type='' sanitize='' skipped=()
 if ! command -v g++ >/dev/null && command -v clang++ >/dev/null; then compiler=clang++; fi
 ! command -v ccache >/dev/null || export CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER-ccache}
 export CCACHE_BASEDIR=$PWD CCACHE_DEPEND=1 # All clones share the cached objects, and a miss does not run the preprocessor twice.
@@ -92,27 +92,19 @@ run_tests() { # NAME...
     return "$status"
 }
 
-# The header's tests come first, because they need none of the services' packages. A service whose packages are missing is left
-# out, which counts as a failure only if the variable CI is set.
+# The header's tests come first, because they need none of the node's packages. If those are missing, the node is left out,
+# which counts as a failure only if the variable CI is set.
 run_default_tests() {
-    local group available=() unavailable=() status=0
+    local status=0
     skipped+=(slow)
     install_packages header || return 1
     run_tests header || status=1
-    for group in node kv; do
-        [[ $group != kv || $stdlib != libc++ ]] || continue # The server's packages are built against libstdc++.
-        if install_packages "$group"; then
-            configure "$group" || return 1
-            [[ -s $build_dir/unknown_names.txt ]] || { available+=("$group") && continue; }
-        fi
-        unavailable+=("$group")
-    done
-    [[ ${available[0]:-} != node ]] || available+=(node_parts)
-    ((${#available[@]} == 0)) || run_tests "${available[@]}" || status=1
-    for group in "${unavailable[@]}"; do
-        echo "LEFT OUT: the tests of the group '$group', whose packages are missing. 'tests/run $group' lists the packages."
+    if install_packages node && { configure node || return 1; } && [[ ! -s $build_dir/unknown_names.txt ]]; then
+        run_tests node || status=1
+    else
+        echo "LEFT OUT: the tests of the group 'node', whose packages are missing. 'tests/run node' lists the packages."
         [[ -z ${CI:-} ]] || status=1
-    done
+    fi
     ((status == 0)) || echo 'FAILED: some tests did not pass, did not build or were left out; see above.'
     return "$status"
 }

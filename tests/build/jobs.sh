@@ -9,21 +9,20 @@ run() { tests/run "${job_options[@]}" "$@"; }
 asan=(--compiler clang++-22 --sanitize 'address,undefined')
 tsan=(--compiler clang++-22 --sanitize thread)
 
-ci_static-checks() { run lint tidy; }
+ci_static-checks() { run --skip nightly_only lint tidy; }
 
 # One CTest run lets the tests that compute use the cores while the tests of running services wait.
 ci_tests() {
     tests/build/need clang++-22 node deb:curl deb:iproute2 # Without these, a few tests would be skipped.
     local -x LITTLE_RAFT_FEW_SCHEDULES=1 # The job node-schedules runs all of them.
     run --skip nightly_only header node node_parts node_simulation kv rocks_store sqlite_store \
-        docs examples registry compat upgrade ratchet
+        docs examples compat upgrade ratchet
 }
 
-# The other jobs compile as C++23, so this one also checks that the header and the add-ons are valid C++20.
-ci_asan() { run "${asan[@]}" --std 20 --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
+ci_asan() { run "${asan[@]}" --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
 
 ci_tsan() {
-    run "${tsan[@]}" --skip long_with_sanitizers start file_storage example_counter node
+    run "${tsan[@]}" --skip long_with_sanitizers start file_storage example_counter
     run "${tsan[@]}" answering -- --test-case-exclude='each call ends once*' # That test is long, and has only one thread.
 }
 
@@ -54,8 +53,8 @@ nightly_sanitized-header() {
     local with_rapidcheck
     local -x LITTLE_RAFT_EXPLORE='transitions=1 crashes=1' # The sanitizers make each state expensive.
     mapfile -t with_rapidcheck < <(grep -l '^#include <rapidcheck' tests/*/*.cpp)
-    run "${asan[@]}" --stdlib libc++ unit protocol simulation kit addons
-    run "${asan[@]}" "${with_rapidcheck[@]}"
+    run "${asan[@]}" --std 23 --stdlib libc++ unit protocol simulation kit addons
+    run "${asan[@]}" --std 23 "${with_rapidcheck[@]}"
     LITTLE_RAFT_THREADS=3 LITTLE_RAFT_SCHEDULES=500 run "${tsan[@]}" --seed 4 swarm swarm_members explore
 }
 
@@ -74,11 +73,11 @@ nightly_fuzzing() {
     run "${asan[@]}" tests/node/fuzz node.fuzz_service
 }
 
-nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv full_volumes; }
+nightly_long-service-runs() { KV_SECONDS=${KV_SECONDS:-60} run node kv rocks_store sqlite_store registry full_volumes; }
 
 nightly_redis-clients() { run clients; }
 
-nightly_older-releases() { run compat kv_migration; }
+nightly_older-releases() { run compat upgrade kv_migration; }
 
 nightly_installed-packages() { run packaging; }
 
@@ -93,7 +92,7 @@ nightly_plain-builds() {
     ctest --test-dir .build/plain -j 2 --output-on-failure
 }
 
-nightly_compilers-and-platforms() { run compilers other_compilers; }
+nightly_compilers-and-platforms() { run compilers other_compilers tidy.all; }
 
 nightly_manual-commands() {
     LITTLE_RAFT_AS_USERS=1 run docs

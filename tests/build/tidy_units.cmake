@@ -41,11 +41,11 @@ read_together(compat ${compat}/all_types ${compat}/auction ${compat}/bank ${comp
 read_together(kit
               tests/simulation/soak tests/properties/message_faults tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability
-              tests/kit/timeline tests/addons/answering tests/addons/file_storage
+              tests/kit/timeline tests/addons/file_storage
               tests/addons/sessions tests/mutants/hunt
               tests/build/consumers/testing examples/bring_your_own_test examples/starter/store_test
               GLOBAL tests/support/compiled/digest tests/support/compiled/members)
 read_together(header
-              tests/protocol/snapshot_requests tests/protocol/start tests/unit/pure_enumeration tests/unit/pure_properties
+              tests/protocol/start tests/unit/pure_enumeration tests/unit/pure_properties
               tests/bench/instructions tests/build/consumers/program examples/counter examples/exactly_once
               examples/replicated_sqlite tests/protocol/paper)

@@ -1,5 +1,3 @@
-set(last_release 2de22190)
-
 # The programs that open stored data, with what each needs.
 set(libraries_of_all_types little_raft::node_compiled)
 set(libraries_of_bank little_raft::node_service)

@@ -1,7 +1,7 @@
 // Machines that keep their own state, make snapshots in the background or stream them: right ones
 // pass the swarm and the contracts, and the kit finds each of their usual mistakes.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "kit_machines.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // The test kit as its users have it: it passes what is right, whatever a subject is made of, sees
 // through what is broken, judges histories, and makes failures short and repeatable.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <cstddef>

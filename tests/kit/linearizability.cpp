@@ -1,7 +1,7 @@
 // The checker of histories: against histories whose verdict is known, against one that tries all
 // orders of small histories, and by how much work it does.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "../testing/little_raft_testing/invariants/linearizability.hpp"
 
 #include <doctest/doctest.h>

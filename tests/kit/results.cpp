@@ -1,7 +1,7 @@
 // Mistakes that show only in the results of apply_transition or in a large state, and what reports
 // say about a difference.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <cmath>

@@ -1,6 +1,6 @@
 // A state machine without get_snapshot, and storages that save its snapshots well or badly.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../../examples/addons/little_raft_file_storage.hpp"

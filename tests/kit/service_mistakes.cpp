@@ -1,7 +1,7 @@
 // Mistakes around a machine: in its handling of clients, its encoding, its storage and its
 // transport. The transition has no operator==, and a payment does nothing to a new bank.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <map>

@@ -10,6 +10,7 @@ if(NOT hiredis_FOUND OR NOT fmt_FOUND)
     return()
 endif()
 
+set(CMAKE_CXX_STANDARD 23)
 include_directories(../../examples/node)
 little_raft_add_preload(held_load held_load.cpp)
 little_raft_add_preload(silent_names silent_names.cpp)

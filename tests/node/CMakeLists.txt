@@ -10,6 +10,7 @@ if(NOT little_raft_boost_dir OR NOT little_raft_msgpack_dir)
     return()
 endif()
 
+set(CMAKE_CXX_STANDARD 23) # These tests include headers that are private to the engine.
 foreach(target IN ITEMS little_raft_node_compiled little_raft_node_service little_raft_task_queue)
     if(TARGET ${target})
         target_link_libraries(${target} PRIVATE little_raft_test_settings)
@@ -18,7 +19,6 @@ endforeach()
 
 add_library(node_test_settings INTERFACE)
 target_include_directories(node_test_settings SYSTEM INTERFACE "${little_raft_boost_dir}" "${little_raft_msgpack_dir}")
-target_compile_features(node_test_settings INTERFACE cxx_std_23)
 target_link_libraries(node_test_settings INTERFACE little_raft::node little_raft::testing little_raft_test_settings)
 
 include(fixtures/fixtures.cmake)

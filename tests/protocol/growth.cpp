@@ -1,6 +1,6 @@
 // What a cluster holds does not grow while it is partitioned and a disk hangs, however long.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

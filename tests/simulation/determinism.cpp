@@ -1,7 +1,7 @@
 // Prints a hash of everything that clusters send, apply and report under fixed schedules. The test
 // runs it as built by several compilers, standard libraries and optimizations: all must agree.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <cinttypes>
 #include <cstdint>
 #include <cstdio>

@@ -7,7 +7,7 @@
 // decides only when it ends: a schedule is the same whenever it runs. Without arguments it runs one
 // round.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <algorithm>
 #include <chrono>
 #include <cinttypes>

@@ -4,6 +4,8 @@ include("${CMAKE_CURRENT_LIST_DIR}/labels.cmake")
 # Warnings are for our own tests: nothing of this reaches the users of little_raft::little_raft.
 add_library(little_raft_test_settings INTERFACE)
 target_compile_options(little_raft_test_settings INTERFACE ${little_raft_warnings})
+# Each assertion is then a single call, which compiles faster. An exception in an assertion ends its test case.
+target_compile_definitions(little_raft_test_settings INTERFACE DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 target_link_libraries(little_raft_test_settings INTERFACE little_raft::little_raft)
 
 add_library(little_raft_test_main OBJECT "${CMAKE_CURRENT_LIST_DIR}/main.cpp")

@@ -1,7 +1,7 @@
 // The header's pure parts against naive oracles, on all small inputs: what is true of logs of five
 // entries and of five voters has met every case that there is.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <algorithm>

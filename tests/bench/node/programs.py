@@ -13,6 +13,11 @@ NODE_PACKAGES = ["g++", "asio", "openssl", "fmt", "valgrind"]
 NODE_LIBRARIES = ["-lssl", "-lcrypto", "-lfmt"]
 
 
+def node_flags(checkout: Path) -> list[str]:
+    """The checkout may be the last release, 0.8.0, which needs the macro."""
+    return ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+
+
 def progress(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 
@@ -25,7 +30,7 @@ def compile_into(folder: Path, source: Path, flags: list[str]) -> Path:
     folder.mkdir(parents=True, exist_ok=True)
     output = folder / f"{source.stem}.o"
     progress(f"Compiling {source}")
-    subprocess.run([*CCACHE, "g++", "-std=c++20", "-O2", *flags, "-c", source, "-o", output], cwd=ROOT, check=True)
+    subprocess.run([*CCACHE, "g++", "-std=c++23", "-O2", *flags, "-c", source, "-o", output], cwd=ROOT, check=True)
     return output
 
 
@@ -44,19 +49,19 @@ def node(checkout: Path, name: str = "node", libraries: tuple[str, ...] = (), ma
     need(*NODE_PACKAGES)
     folder = OUT / hashlib.sha256(bytes(checkout) + " ".join(macros).encode()).hexdigest()[:8]
     # The engine needs the macros too, because the ratchet changes the tuning through them.
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node", *macros]
+    flags = [*node_flags(checkout), *macros]
     return build(folder / name, [HERE / f"{name}.cpp", engine], flags, [*NODE_LIBRARIES, *libraries])
 
 
 def threaded(checkout: Path) -> Path:
     engine = node(checkout).with_name("engine.o")
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", "-DMACHINE_HAS_THREAD", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    flags = [*node_flags(checkout), "-DMACHINE_HAS_THREAD"]
     return build(engine.parent / "threaded/node", [HERE / "node.cpp"], flags, [str(engine), *NODE_LIBRARIES])
 
 
 def adapters() -> Path:
     need("g++", "asio", "fmt", "rocksdb", "sqlite3")
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{ROOT}", f"-I{ROOT}/examples/node"]
+    flags = node_flags(ROOT)
     return build(OUT / "adapters", [HERE / "adapters.cpp"], flags, ["-lrocksdb", "-lsqlite3", "-lfmt"])
 
 
@@ -75,7 +80,7 @@ def large_life(checkout: Path, uses_sqlite: bool = False) -> Path:
 def service(checkout: Path) -> Path:
     need(*NODE_PACKAGES, "boost", "deb:iproute2", "nlohmann-json", "deb:wrk")
     engine = node(checkout).with_name("engine.o")
-    flags = ["-DLITTLE_RAFT_NODE_COMPILED", f"-I{checkout}", f"-I{checkout}/examples/node"]
+    flags = node_flags(checkout)
     sources = [checkout / "examples/service_starter/main.cpp", checkout / "examples/node/little_raft_node/service.cpp"]
     return build(engine.with_name("jobs"), sources, flags, [str(engine), *NODE_LIBRARIES])
 

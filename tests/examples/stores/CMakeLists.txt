@@ -13,7 +13,8 @@ function(little_raft_add_store_tests store)
 
     add_executable(${store}_check ${store}_check.cpp ${store}_adapter.cpp ${store}_habits.cpp)
     target_link_libraries(${store}_check PRIVATE little_raft::node_compiled little_raft::node_testing little_raft_test_main ${ARGN})
-    little_raft_add_test(${store}.check_node ${store} ${store}_check.cpp DEPENDS ${store}_check COMMAND ${store}_check)
+    little_raft_add_test(${store}.check_node ${store} ${store}_check.cpp LABELS nightly_only
+                         DEPENDS ${store}_check COMMAND ${store}_check)
 endfunction()
 
 if(TARGET little_raft_rocks_store)
@@ -24,14 +25,14 @@ if(TARGET little_raft_rocks_store)
     target_link_libraries(rocks_power PRIVATE little_raft::node_rocksdb little_raft_test_main ${CMAKE_DL_LIBS})
     little_raft_find_cases(cases rocks_power.cpp)
     foreach(name IN LISTS cases)
-        little_raft_add_test(rocks_store.${name} rocks_store rocks_power.cpp CASE ${name} LABELS no_sanitizers WAITS
+        little_raft_add_test(rocks_store.${name} rocks_store rocks_power.cpp CASE ${name} LABELS nightly_only no_sanitizers WAITS
                              DEPENDS rocks_power COMMAND rocks_power --test-case=${name})
     endforeach()
     add_executable(rocks_volume rocks_volume.cpp)
     target_link_libraries(rocks_volume PRIVATE little_raft::node_rocksdb little_raft_test_main)
     little_raft_find_cases(cases rocks_volume.cpp)
     foreach(name IN LISTS cases)
-        little_raft_add_test(rocks_store.${name} rocks_store rocks_volume.cpp CASE ${name} WAITS
+        little_raft_add_test(rocks_store.${name} rocks_store rocks_volume.cpp CASE ${name} LABELS nightly_only WAITS
                              DEPENDS rocks_volume COMMAND rocks_volume --test-case=${name})
         set_tests_properties(rocks_store.${name} PROPERTIES SKIP_RETURN_CODE 77)
     endforeach()

@@ -1,7 +1,7 @@
 // What node_options reads beside the node's own words: a program's flags, and the environment.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/api/command_line.hpp"
 
 #include <doctest/doctest.h>

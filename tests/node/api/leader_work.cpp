@@ -2,7 +2,7 @@
 // loop, and decides when and how each run of the work ends.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/api/leader_work.hpp"
 
 #include <atomic>

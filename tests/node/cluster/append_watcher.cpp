@@ -1,7 +1,7 @@
 // How the loop hears of the end of a direct append.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/cluster/append_watcher.hpp"
 
 #include <doctest/doctest.h>

@@ -3,7 +3,7 @@
 // holds.
 //
 // Group: node
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include <array>

@@ -1,7 +1,7 @@
 // How a Driver starts, when it takes turns and sends, and what it does while its replica takes no
 // part.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "little_raft/node/engine/state/proposal.hpp"
 #include "little_raft/node/testing/environment/simulated_disk.hpp"
 #include "tests/node/fixtures/driven_cluster.hpp"

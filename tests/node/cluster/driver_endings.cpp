@@ -1,6 +1,6 @@
 // How a Driver ends: by a fault, when it is asked to stop, or at once. And what it reports.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "tests/node/fixtures/driven_cluster.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // What a Driver does about who leads: priorities, an operator's transfer, and a leader that is
 // sick.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "little_raft/node/engine/state/proposal.hpp"
 #include "tests/node/fixtures/driven_cluster.hpp"
 

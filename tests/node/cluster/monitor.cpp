@@ -1,7 +1,7 @@
 // What a Monitor hands from the loop to another thread.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/cluster/health/monitor.hpp"
 
 #include <doctest/doctest.h>

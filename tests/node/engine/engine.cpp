@@ -1,7 +1,7 @@
 // What surrounds a node's loop: its thread or the user's context, its end, and its process.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/engine/host/engine.hpp"
 
 #include <asio/executor_work_guard.hpp>

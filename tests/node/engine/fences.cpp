@@ -1,7 +1,7 @@
 // Replicas that must not serve: one that differs from a majority, and one that was recovered while
 // its old cluster still runs.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "little_raft/node/operations/diagnosis.hpp"
 #include "tests/node/fixtures/loop_cluster.hpp"
 

@@ -1,7 +1,7 @@
 // A node's loop as a whole: each kind of call reaches its part and ends in time, the loop wakes
 // when it must, it stops in order, and its status tells the truth.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <variant>
 
 #include "little_raft/node/operations/status.hpp"

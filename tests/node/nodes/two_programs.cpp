@@ -1,6 +1,6 @@
 // Two programs with different types share a cluster or a directory, and declare no versions.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include <fstream>
 
 #include "little_raft/node/engine/state/type_guard.hpp"

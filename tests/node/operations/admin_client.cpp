@@ -2,7 +2,7 @@
 // or fail to. The test plays the replica, and a child process runs the command line.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/operations/admin_client.hpp"
 
 #include <poll.h>

@@ -2,7 +2,7 @@
 // the exit status with which it ends. The test plays the loop.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <doctest/doctest.h>
 
 #include "little_raft/node/engine/admin/operator_ports_of_node.hpp"

@@ -2,7 +2,7 @@
 // the socket in a scratch directory. For a single port, the test owns the time.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/operations/operator_ports.hpp"
 
 #include <cstring>

@@ -1,7 +1,7 @@
 // The thread that calls the user's hook for metrics, when the hook is slow, throws or is replaced.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/operations/user_metrics.hpp"
 
 #include <doctest/doctest.h>

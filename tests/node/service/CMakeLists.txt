@@ -43,7 +43,7 @@ if(rapidcheck_FOUND)
 endif()
 foreach(part IN LISTS parts)
     target_sources(node_json PRIVATE ${part}.cpp)
-    little_raft_add_test(node_parts.${part} node_parts ${part}.cpp LABELS slow
+    little_raft_add_test(node_parts.${part} node_parts ${part}.cpp LABELS slow nightly_only
                          DEPENDS node_json COMMAND node_json --source-file=*/${part}.cpp)
 endforeach()
 

@@ -8,14 +8,11 @@ list(PREPEND sources "${CMAKE_CURRENT_SOURCE_DIR}/runs/clusters.cpp")
 set_target_properties(little_raft_node_testing PROPERTIES SOURCES "${sources}")
 add_library(little_raft_node_simulated_loop OBJECT EXCLUDE_FROM_ALL
             "${PROJECT_SOURCE_DIR}/examples/node/little_raft_node/simulation/loop.cpp")
-target_compile_features(little_raft_node_simulated_loop PRIVATE cxx_std_23)
 target_link_libraries(little_raft_node_simulated_loop PUBLIC little_raft::node little_raft::testing)
 target_link_libraries(little_raft_node_testing PRIVATE little_raft_node_simulated_loop)
 
 foreach(target IN ITEMS little_raft_node_testing little_raft_node_simulated_loop)
     target_link_libraries(${target} PRIVATE little_raft_test_settings)
-    # Depending on what it inlines, g++ 12 takes a comparison with an empty std::optional for a read of its value.
-    target_compile_options(${target} PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
     target_compile_options(${target} PRIVATE "$<$<CONFIG:Quick>:-O1>")
 endforeach()
 
@@ -38,7 +35,7 @@ foreach(program IN LISTS little_raft_shared_programs)
     little_raft_add_unit(${program} ${program} tests ${sources_of_${program}})
     target_link_libraries(${program} PRIVATE little_raft::node_testing little_raft_test_main little_raft_test_paths)
     # The simulation shares inline functions with this program, and takes twice as long if it gets unoptimized copies.
-    target_compile_options(${program} PRIVATE "$<$<CONFIG:Quick>:-O1>" "$<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>")
+    target_compile_options(${program} PRIVATE "$<$<CONFIG:Quick>:-O1>")
     if(rapidcheck_FOUND)
         target_compile_definitions(${program} PRIVATE LITTLE_RAFT_RAPIDCHECK)
         target_link_libraries(${program} PRIVATE rapidcheck)

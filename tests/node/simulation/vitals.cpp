@@ -363,7 +363,8 @@ TEST_CASE("full_logs_of_followers_are_not_reported_as_full_disks") {
 TEST_CASE("replicas_start_on_full_disks") {
     for (const bool copies_on_write : {false, true}) {
         Trial cluster(with_small_segments(copies_on_write));
-        // The size of the log decides whether what a start frees is enough for the snapshots.
+        // A start frees the unused end of the last segment. With some lengths of the log, that is
+        // enough for an election but not for the snapshots after it, which then rightly fail.
         cluster.check_serves({}, 40);
         cluster.disturb(Step::power_loss_of_all, cluster.leader());
         cluster.leave_room_everywhere(0);

@@ -2,7 +2,7 @@
 // because a real disk gives most of these answers too rarely, and many systems have no such I/O.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/storage/direct_writer.hpp"
 
 #include <doctest/doctest.h>

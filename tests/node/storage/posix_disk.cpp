@@ -2,7 +2,7 @@
 // made, and where a backup may go.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>

@@ -2,7 +2,7 @@
 // back from the disk is checked, which checkpoints are accepted, and which are removed.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <fstream>
 #include <set>
 

@@ -2,7 +2,7 @@
 // another replica's, reused and packed segments, and direct appends.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <poll.h>

@@ -2,7 +2,7 @@
 // changes its format, reuses and packs segments, and appends in each of the three ways.
 //
 // Group: node
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "tests/node/fixtures/first_log_format.hpp"
 #include "tests/node/fixtures/stored_files.hpp"
 

@@ -1,7 +1,7 @@
 // Real sockets below the transport: their options, how their operations end, and what TLS hides.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/transport/asio_network.hpp"
 
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 // its expiry.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <fstream>
 
 #include "little_raft/node/transport/endpoint.hpp"

@@ -1,7 +1,7 @@
 // Updates of the keys of TLS connections, with a small limit for each key.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include <doctest/doctest.h>
 
 #include "little_raft/node/transport/client_tls.hpp"

@@ -3,7 +3,7 @@
 // without news.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/engine/admin/admin_requests.hpp"
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"

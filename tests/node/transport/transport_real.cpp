@@ -2,7 +2,7 @@
 // the start of TLS.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/engine/setup.hpp"
 #include "little_raft/node/transport/transport.hpp"
 #include "little_raft/node/util/deadline.hpp"

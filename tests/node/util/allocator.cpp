@@ -1,6 +1,6 @@
 // Returning free memory to the system.
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/util/allocator.hpp"
 
 #include <doctest/doctest.h>

@@ -2,7 +2,7 @@
 // configuration of providers.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/util/crypto.hpp"
 
 #include <doctest/doctest.h>

@@ -1,6 +1,6 @@
 // ForkedChild: what the child inherits, and how its end is noticed.
 // Group: node
-// Labels: no_sanitizers
+// Labels: slow nightly_only no_sanitizers
 #include "little_raft/node/util/forked_child.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // The thread that writes the log, when its reader keeps up and when it stalls.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/util/log_thread.hpp"
 
 #include <doctest/doctest.h>

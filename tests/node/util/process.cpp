@@ -1,7 +1,7 @@
 // What a replica changes in its process: signals and standard streams.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/util/process.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // The thread that runs background jobs, and the pause of the real host.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/util/worker_thread.hpp"
 
 #include <doctest/doctest.h>

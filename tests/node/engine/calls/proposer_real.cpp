@@ -2,7 +2,7 @@
 // The proposer works with a machine that has real files and threads.
 //
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/engine/machine.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 

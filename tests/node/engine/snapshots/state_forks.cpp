@@ -1,6 +1,6 @@
 // A child process gives the same results as a job, and only suitable machines are forked.
 // Group: node
-// Labels: no_sanitizers
+// Labels: slow nightly_only no_sanitizers
 #include "little_raft/node/engine/snapshots/state_forks.hpp"
 
 #include <doctest/doctest.h>

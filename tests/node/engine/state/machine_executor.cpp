@@ -1,6 +1,6 @@
 // The queue of a machine's work. The test decides when the machine's thread takes a step.
 // Group: node
-// Labels: slow
+// Labels: slow nightly_only
 #include "little_raft/node/engine/state/machine_executor.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // A cluster whose data is below the minimum cluster version raises it at once, whatever else is
 // wrong, and only then proposes commands.
 //
-// Labels: slow long_with_sanitizers
+// Labels: slow nightly_only long_with_sanitizers
 #include "little_raft/node/engine/setup.hpp"
 #include "tests/node/fixtures/loop_cluster.hpp"
 
