@@ -21,9 +21,11 @@ ci_tests() {
 
 ci_asan() { run "${asan[@]}" --stdlib libc++ --skip long_with_sanitizers unit protocol addons example_replicated_sqlite; }
 
+# It leaves out the long test cases, which have only one thread.
 ci_tsan() {
-    run "${tsan[@]}" --skip long_with_sanitizers start file_storage example_counter
-    run "${tsan[@]}" answering -- --test-case-exclude='each call ends once*' # That test is long, and has only one thread.
+    run "${tsan[@]}" start example_counter
+    run "${tsan[@]}" file_storage -- --test-case='*thread*'
+    run "${tsan[@]}" answering -- --test-case-exclude='each call ends once*'
 }
 
 many_schedules() { # COUNT OPTION...
