@@ -182,6 +182,20 @@ struct NoAnswer {
     friend bool operator==(const NoAnswer&, const NoAnswer&) = default;
 };
 
+namespace session_detail {
+
+/// Safety: our fields() wins over a program's own that matches less exactly, for example through a
+/// const reference. That would change the format of its files, perhaps only for writing.
+void list_fields(auto& bytes, const auto& value, auto&... members) {
+    static_assert(
+        !requires { fields(bytes, value); },
+        "little_raft: remove your own fields() for the types of little_raft_sessions.hpp; "
+        "the changelog of 0.9.0 says how to keep your stored data");
+    bytes(members...);
+}
+
+}  // namespace session_detail
+
 /// What is known of one client.
 template <class A>
 struct Session {
@@ -191,7 +205,9 @@ struct Session {
         bool operator==(const Kept& other) const requires std::equality_comparable<A> {
             return sequence == other.sequence && answer == other.answer;
         }
-        friend void fields(auto& bytes, Kept& kept) { bytes(kept.sequence, kept.answer); }
+        friend void fields(auto& bytes, Kept& kept) {
+            session_detail::list_fields(bytes, kept, kept.sequence, kept.answer);
+        }
     };
     ClientId client = {};
     std::uint64_t first_unanswered = 0;
@@ -228,24 +244,30 @@ struct SessionedSnapshot {
 
 void fields(auto&, CloseSession&) {}
 void fields(auto&, NoAnswer&) {}
-void fields(auto& bytes, ClientId& client) { bytes(client.value); }
-void fields(auto& bytes, OpenSession& open) { bytes(open.sessions_max, open.answers_max); }
+void fields(auto& bytes, ClientId& client) {
+    session_detail::list_fields(bytes, client, client.value);
+}
+void fields(auto& bytes, OpenSession& open) {
+    session_detail::list_fields(bytes, open, open.sessions_max, open.answers_max);
+}
 
 template <class T>
 void fields(auto& bytes, Sessioned<T>& request) {
-    bytes(request.client, request.sequence, request.first_unanswered, request.command);
+    session_detail::list_fields(bytes, request, request.client, request.sequence,
+                                request.first_unanswered, request.command);
 }
 template <class A>
 void fields(auto& bytes, Session<A>& session) {
-    bytes(session.client, session.first_unanswered, session.answers_max, session.answers);
+    session_detail::list_fields(bytes, session, session.client, session.first_unanswered,
+                                session.answers_max, session.answers);
 }
 template <class A>
 void fields(auto& bytes, SessionState<A>& state) {
-    bytes(state.opened, state.sessions);
+    session_detail::list_fields(bytes, state, state.opened, state.sessions);
 }
 template <class D, class A>
 void fields(auto& bytes, SessionedSnapshot<D, A>& snapshot) {
-    bytes(snapshot.machine, snapshot.sessions);
+    session_detail::list_fields(bytes, snapshot, snapshot.machine, snapshot.sessions);
 }
 
 // ===== What you write ============================================================================
