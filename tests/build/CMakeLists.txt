@@ -6,6 +6,7 @@ little_raft_add_script(budget lint tests/build/budget.py COMMAND "${CMAKE_CURREN
 little_raft_add_script(reference lint tests/docs/api/run)
 little_raft_add_script(job_table lint tests/build/job_table)
 little_raft_add_script(mutants_apply lint tests/build/mutants_apply)
+little_raft_add_script(tidy.sources tidy tests/build/tidy_sources_test.py)
 little_raft_add_script(tidy.changes tidy tests/build/tidy COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/tidy" --since ${last_release})
 little_raft_add_script(tidy.all tidy tests/build/tidy LABELS nightly_only)
 

@@ -31,10 +31,15 @@ def files_read_with(source: Path) -> set[Path]:
     return found
 
 
+def git(*arguments: str) -> list[str]:
+    return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).split("\0")[:-1]
+
+
 def changed_since(commit: str) -> set[Path]:
-    commands = ["diff", "--name-only", "-z", commit, "--"], ["ls-files", "--others", "--exclude-standard", "-z"]
-    outputs = (subprocess.check_output(["git", *command], cwd=ROOT, text=True) for command in commands)
-    return {ROOT / name for output in outputs for name in output.split("\0") if name}
+    """A change to whole lines of comments does not count."""
+    counts = (line.split("\t", 2) for line in git("diff", "-z", "--numstat", "--no-renames", "-I^ *//", commit, "--"))
+    changed = [name for added, removed, name in counts if (added, removed) != ("0", "0")]
+    return {ROOT / name for name in changed + git("ls-files", "-z", "--others", "--exclude-standard")}
 
 
 def cover(files: set[Path], reads: dict[Path, set[Path]]) -> set[Path]:
