@@ -8,5 +8,5 @@ class Versions(NamedTuple):
 
 
 MINIMUM = Versions(node=5, kv=3)  # The present code raises older clusters to these.
-RELEASED = Versions(node=6, kv=3)  # The highest of the last release, which CMakeLists.txt names.
+RELEASED = Versions(node=6, kv=3)  # The highest of the last release, which the file last_release names.
 LATEST = Versions(node=6, kv=3)

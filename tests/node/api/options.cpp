@@ -251,3 +251,8 @@ TEST_CASE("options_read_each_secret_from_its_own_file") {
     CHECK(o.secret == std::string(16, 's'));
     CHECK(o.also_secret == std::string(16, 'o'));
 }
+
+TEST_CASE("change_timeout_is_total_if_the_flag_is_given_even_with_the_default") {
+    CHECK(parsed("--change-timeout 60000").change_timeout_is_total);
+    CHECK(!parsed("--timeout 60000").change_timeout_is_total);
+}

@@ -6,6 +6,7 @@
 #include "little_raft/node/domain/program_versions.hpp"
 #include "little_raft/node/util/address.hpp"
 #include "little_raft/node/util/allocator.hpp"
+#include "little_raft/node/util/logger.hpp"
 #include "little_raft/node/util/mailbox.hpp"
 #include "little_raft/node/util/printable.hpp"
 #include "little_raft/node/util/progress.hpp"
@@ -128,4 +129,17 @@ TEST_CASE("program_fits_the_versions_from_its_minimum_to_its_maximum") {
     };
     CHECK(advice(5).find("node_version 5 or later") != std::string::npos);
     CHECK(advice(1).find("node_version_min 1 or lower until version 2") != std::string::npos);
+}
+
+TEST_CASE("event_line_begins_with_the_time_in_utc") {
+    using namespace std::chrono;
+    const auto before = floor<milliseconds>(system_clock::now());
+    const std::string line = node::detail::event_line({node::Event::warning, "text"});
+    const auto after = system_clock::now();
+    std::tm parts{};
+    const char* rest = ::strptime(line.c_str(), "%Y-%m-%dT%H:%M:%S.", &parts);
+    REQUIRE(rest == line.c_str() + 20);
+    CHECK(line.substr(23) == "Z warning text\n");
+    const auto time = system_clock::from_time_t(::timegm(&parts)) + milliseconds(std::stoi(rest));
+    CHECK((before <= time && time <= after));
 }

@@ -10,8 +10,8 @@
 
 namespace little_raft::node::detail {
 
-/// If the linker misses a function with one of these parameters, compile the library's source
-/// files again, with the headers and flags of your program.
+/// If the linker misses a function with one of these parameters although you link the library's
+/// source files, compile those again, with the headers and flags of your program.
 template <int Release, std::size_t... Sizes>
 struct CompiledForReleaseAndSizes {};
 template <int Version>
