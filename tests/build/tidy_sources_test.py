@@ -67,7 +67,7 @@ class Choice(unittest.TestCase):
         self.assertEqual(self.chosen("HEAD"), ["examples/program.cpp"])
 
     def test_comments_and_deletions_need_no_check(self):
-        self.append("tests/first.cpp", "// Labels: slow\n")
+        self.append("tests/first.cpp", "// A remark.\n")
         (self.root / "tests/second.cpp").unlink()
         self.assertEqual(self.chosen("HEAD"), [])
 
