@@ -232,10 +232,10 @@ RunResult require_lawful(const Schedule& schedule) {
 
 TEST_CASE("disks_that_go_back_in_time") {
     std::size_t told = 0;
-    for (std::uint64_t seed = 1; seed <= 30; ++seed)
+    for (std::uint64_t seed = 1; seed <= 60; ++seed)
         told += require_lawful(draw_rollback_schedule(seed))
                     .reached.count("a disk that went back in time");
-    CHECK(told >= 10);
+    CHECK(told >= 20);
 }
 
 TEST_CASE("schedules") {
