@@ -1,7 +1,7 @@
 // The encoding and the storage that users are told to copy from examples/: whole, after whatever a
 // crash, a power loss or a failing disk leaves.
 //
-// Labels: slow
+// Labels: slow long_with_sanitizers
 #include <doctest/doctest.h>
 #include <sys/resource.h>
 
