@@ -37,7 +37,7 @@ read_together(node_benchmarks
               tests/examples/stores/rocks_store_host_errors tests/examples/stores/rocks_store_wal tests/examples/stores/rocks_volume)
 set(compat tests/compat/programs)
 read_together(compat ${compat}/all_types ${compat}/auction ${compat}/bank ${compat}/file_storage ${compat}/ledger ${compat}/notes
-              ${compat}/receipts ${compat}/book ${compat}/shop)
+              ${compat}/receipts ${compat}/book)
 read_together(kit
               tests/simulation/soak tests/properties/message_faults tests/simulation/determinism tests/simulation/explore
               tests/kit/contracts tests/kit/kit_machines tests/kit/kit_rapidcheck tests/kit/kit_users tests/kit/linearizability
