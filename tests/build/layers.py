@@ -26,7 +26,7 @@ STACKS = {
     NODE: PARTS + stack(NODE, "api adapters") + ENGINE + stack(NODE, "service") + KIT_FOR_NODE + TESTING,
     KV: PARTS + stack(KV, "base store lua machine legacy net config server"),
 }
-BELOW_ALL = {ROOT / "little_raft.hpp", ROOT / "examples/addons/little_raft_sessions.hpp"}
+BELOW_ALL = {ROOT / "little_raft.hpp", *(ROOT / f"examples/addons/little_raft_{name}.hpp" for name in ("names", "sessions"))}
 
 
 def includes_of(header: Path) -> Iterator[Path]:

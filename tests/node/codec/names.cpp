@@ -1,5 +1,5 @@
 // The names of fields and enumerators, and which changes of them show that values would shift.
-#include "little_raft/node/codec/names.hpp"
+#include "little_raft/node/codec/reflection.hpp"
 
 #include <doctest/doctest.h>
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "holds_only_elements.hpp"
-#include "names.hpp"
+#include "reflection.hpp"
 
 namespace little_raft::node::detail {
 

@@ -1,106 +1,34 @@
-// The members of an aggregate, without a word from its author.
-//
-// Boost.PFR does this too, but the node does not depend on Boost.
+// The add-ons' reflection on members and names, and what only the node needs of it.
 #ifndef LITTLE_RAFT_NODE_REFLECTION_HPP
 #define LITTLE_RAFT_NODE_REFLECTION_HPP
 
-#include <cstddef>
-#include <cstdlib>
-#include <type_traits>
+// A checkout builds with `-I. -Iexamples/node` alone, which does not find the add-ons by name.
+#if __has_include("../../../../addons/little_raft_names.hpp")
+#include "../../../../addons/little_raft_names.hpp"  // IWYU pragma: export
+#else
+#include <little_raft_names.hpp>  // IWYU pragma: export
+#endif
 
 namespace little_raft::node::detail {
 
-inline constexpr std::size_t fields_max = 24;
+using reflection_detail::enum_with_value;
+using reflection_detail::enumerator_limit;
+using reflection_detail::enumerator_names;
+using reflection_detail::field_names;
+using reflection_detail::HasOpaqueBase;
+using reflection_detail::is_reflectable;
+using reflection_detail::NoField;
+using reflection_detail::parse_names;
+using reflection_detail::signature_with_values;
+using reflection_detail::TakesInitializers;
+using reflection_detail::type_name;
+using reflection_detail::with_fields;
 
-struct AnyField {
-    template <class T>
-    operator T() const {
-        std::abort();  // Never called, but compilers want a body.
-    }
-};
-
-/// Only a member that accepts everything, such as a std::any, accepts this.
-struct NoField {};
-
-template <class T, class... Initializers>
-concept TakesInitializers = requires {
-    T{Initializers{}...};
-};
-
-/// An aggregate has as many members as it takes initializers.
-template <class T, class... Fields>
-constexpr std::size_t count_fields() {
-    if constexpr (TakesInitializers<T, Fields..., AnyField>)
-        return count_fields<T, Fields..., AnyField>();
-    else
-        return sizeof...(Fields);
-}
-
-/// Calls `use` once, with all members, and returns its result; not for an empty struct. T has no
-/// base class and no C array.
-template <class T, class Use>
-constexpr auto with_fields(T& value, [[maybe_unused]] Use use) {
-    constexpr std::size_t count = count_fields<std::remove_const_t<T>>();
-    static_assert(
-        count <= fields_max,
-        "little_raft: a struct has more than 24 members; group some of them into a nested struct");
-    static_assert(count > 0 || std::is_empty_v<T>,
-                  "little_raft: a member of this struct has no default value");
-#define LITTLE_RAFT_FIELDS(number, ...) \
-    if constexpr (count == (number)) {  \
-        auto& [__VA_ARGS__] = value;    \
-        return use(__VA_ARGS__);        \
-    }
-    LITTLE_RAFT_FIELDS(1, a)
-    LITTLE_RAFT_FIELDS(2, a, b)
-    LITTLE_RAFT_FIELDS(3, a, b, c)
-    LITTLE_RAFT_FIELDS(4, a, b, c, d)
-    LITTLE_RAFT_FIELDS(5, a, b, c, d, e)
-    LITTLE_RAFT_FIELDS(6, a, b, c, d, e, f)
-    LITTLE_RAFT_FIELDS(7, a, b, c, d, e, f, g)
-    LITTLE_RAFT_FIELDS(8, a, b, c, d, e, f, g, h)
-    LITTLE_RAFT_FIELDS(9, a, b, c, d, e, f, g, h, i)
-    LITTLE_RAFT_FIELDS(10, a, b, c, d, e, f, g, h, i, j)
-    LITTLE_RAFT_FIELDS(11, a, b, c, d, e, f, g, h, i, j, k)
-    LITTLE_RAFT_FIELDS(12, a, b, c, d, e, f, g, h, i, j, k, l)
-    LITTLE_RAFT_FIELDS(13, a, b, c, d, e, f, g, h, i, j, k, l, m)
-    LITTLE_RAFT_FIELDS(14, a, b, c, d, e, f, g, h, i, j, k, l, m, n)
-    LITTLE_RAFT_FIELDS(15, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o)
-    LITTLE_RAFT_FIELDS(16, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p)
-    LITTLE_RAFT_FIELDS(17, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q)
-    LITTLE_RAFT_FIELDS(18, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r)
-    LITTLE_RAFT_FIELDS(19, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s)
-    LITTLE_RAFT_FIELDS(20, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t)
-    LITTLE_RAFT_FIELDS(21, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u)
-    LITTLE_RAFT_FIELDS(22, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v)
-    LITTLE_RAFT_FIELDS(23, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w)
-    LITTLE_RAFT_FIELDS(24, a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r, s, t, u, v, w, x)
-#undef LITTLE_RAFT_FIELDS
-}
-
-/// Reflection sees through a base class only if that holds the struct's one and only member.
-template <class Base, class T>
-concept OpaqueBaseOf =
-    std::is_base_of_v<Base, T> && !std::is_same_v<Base, T> &&
-    !(std::is_aggregate_v<Base> && count_fields<Base>() == 1 && count_fields<T>() == 1);
-
-template <class T>
-struct AnyOpaqueBase {
-    template <OpaqueBaseOf<T> Base>
-    operator Base() const;
-};
-
-/// The second test excludes a first member whose constructor accepts any argument.
-template <class T>
-concept HasOpaqueBase = TakesInitializers<T, AnyOpaqueBase<T>> && !TakesInitializers<T, NoField>;
-
-/// Whether T is a struct that with_fields can take apart.
-template <class T>
-constexpr bool is_reflectable() {
-    if constexpr (!std::is_aggregate_v<T> || HasOpaqueBase<T>)
-        return false;
-    else
-        return count_fields<T>() > 0 && count_fields<T>() <= fields_max;
+/// Strips scopes and template arguments, which compilers spell differently. The signatures of
+/// stored answers depend on the result.
+inline std::string_view short_name(std::string_view name) {
+    if (name.ends_with('>')) name = name.substr(0, name.find('<'));
+    return name.substr(name.rfind(':') + 1);
 }
 
 template <class Base, class T>

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "names.hpp"
+#include "reflection.hpp"
 
 namespace little_raft {
 
