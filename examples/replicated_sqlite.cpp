@@ -20,8 +20,6 @@ namespace lr = little_raft;
 struct Statement {
     std::string sql;
     std::vector<std::string> parameters = {};
-    std::uint64_t get_size() const { return lr::encode(*this).size(); }
-    friend void fields(auto& bytes, Statement& s) { bytes(s.sql, s.parameters); }
 };
 
 // The log needs no ids, because no client waits for an entry that was loaded from the disk.

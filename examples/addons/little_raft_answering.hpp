@@ -14,8 +14,6 @@
 // A call is neither retried nor forwarded to the leader, and little_raft_exactly_once.hpp makes it
 // safe for a client to retry. See guide/clients.md.
 //
-// Copy this file next to little_raft.hpp; it needs nothing else.
-//
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_ANSWERING_HPP
 #define LITTLE_RAFT_ANSWERING_HPP
@@ -31,10 +29,10 @@
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "little_raft.hpp"
+#include "little_raft_size.hpp"
 
 namespace little_raft {
 
@@ -57,6 +55,7 @@ enum class RaftCallReason {
     session_expired,     ///< ExactlyOnceMachine: the session is gone, or was never opened.
     sequence_too_old,    ///< ExactlyOnceMachine: the session has moved past this number.
     sequence_reused,     ///< ExactlyOnceMachine: the number belongs to a different transition.
+    too_large,           ///< The transition exceeds Options::transition_bytes_max. Do not retry.
 };
 
 /// What a callback learns about its call. A callback may take a RaftCallOutcome instead.
@@ -99,35 +98,12 @@ struct RaftCallStatus {
                 return "the session no longer keeps the result for this sequence number";
             case RaftCallReason::sequence_reused:
                 return "the sequence number was already used for a different transition";
+            case RaftCallReason::too_large:
+                return "the transition is too large, so a retry would fail too";
         }
         return "no reason was given";
     }
 };
-
-namespace answering_detail {
-
-template <class T>
-concept TellsSize = requires(T& transition) {
-    transition.get_size();
-};
-template <class T>
-inline constexpr bool has_size = TellsSize<T>;
-/// A variant cannot have a get_size of its own, so it has the size of its alternative.
-template <class... Ts>
-inline constexpr bool has_size<std::variant<Ts...>> = (has_size<Ts> || ...);
-
-template <class T>
-std::uint64_t size_of([[maybe_unused]] const T& transition) {
-    if constexpr (TellsSize<T>)
-        return static_cast<std::uint64_t>(transition.get_size());
-    else if constexpr (has_size<T>)
-        return std::visit([](const auto& chosen) { return answering_detail::size_of(chosen); },
-                          transition);
-    else
-        return 0;
-}
-
-}  // namespace answering_detail
 
 /// Your transition with its id. Messages and the storage contain this type, so your own encoding
 /// needs both fields. The id uses all 64 bits, so it does not survive conversion to a double or
@@ -139,17 +115,17 @@ struct RaftCall {
 
     /// Returns the id.
     std::uint64_t get_id() const { return id; }
-    /// Returns the size of your transition, if it tells its size or is a variant of such types.
-    std::uint64_t get_size() const requires answering_detail::has_size<T> {
-        return answering_detail::size_of(transition);
+    /// Returns the size of your transition, from its get_size or else from its members. This
+    /// function is absent if the transition owns no memory, or if that memory cannot be seen.
+    std::uint64_t get_size() const requires encoding_detail::has_size<T> {
+        return encoding_detail::size_of(transition);
     }
 };
 
-/// Lists the fields of a call for little_raft_encoding.hpp.
-template <class T>
-void fields(auto& bytes, RaftCall<T>& call) {
-    bytes(call.id, call.transition);
-}
+/// Declare `using SnapshotData = AllMembers` in your state machine, and an AnsweringMachine or an
+/// ExactlyOnceMachine saves and restores all of its members, or those that its fields() lists. With
+/// an AnsweringMachine, include little_raft_all_members.hpp. See guide/state.md.
+struct AllMembers {};
 
 /// The options of an AnsweringMachine.
 struct RaftCallOptions {
@@ -161,6 +137,21 @@ struct RaftCallOptions {
 };
 
 namespace answering_detail {
+
+template <class M>
+concept SavesAllMembers = std::is_same_v<typename M::SnapshotData, AllMembers>;
+
+/// Specialized in little_raft_all_members.hpp, so that this file declares no `encode` or `Writer`,
+/// which a program with its own encoding may have too. `Result` is what sessions store.
+template <class M, class Result>
+class WithSnapshots : public M {
+    static_assert(sizeof(M*) == 0,
+                  "little_raft: to use AllMembers, include <little_raft_all_members.hpp>");
+};
+
+/// M itself, unless it leaves its snapshots to the wrapper.
+template <class M, class Result = Noop>
+using Snapshotted = std::conditional_t<SavesAllMembers<M>, WithSnapshots<M, Result>, M>;
 
 #ifdef __cpp_lib_shared_mutex  // Standard libraries define it only where they have threads.
 using Mutex = std::mutex;
@@ -185,6 +176,7 @@ inline std::uint64_t first_id(std::optional<std::uint64_t> seed) {
 inline RaftCallReason reason_for(TransitionState state) {
     if (state == TransitionState::abandoned_not_leader) return RaftCallReason::not_leader;
     if (state == TransitionState::abandoned_overloaded) return RaftCallReason::overloaded;
+    if (state == TransitionState::abandoned_malformed) return RaftCallReason::too_large;
     return RaftCallReason::leader_changed;
 }
 
@@ -287,7 +279,18 @@ class WaitingCalls {
     std::optional<ReplicaId> leader_;  // As of the last poll.
 };
 
+inline constexpr auto all_members_without_wrapper = []<bool correct = false>() {
+    static_assert(correct,
+                  "little_raft: a state machine whose SnapshotData is AllMembers must be inside an "
+                  "AnsweringMachine or an ExactlyOnceMachine");
+};
+
 }  // namespace answering_detail
+
+/// Without a wrapper, nobody would take the snapshots.
+template <answering_detail::SavesAllMembers M>
+struct detail::MistakeInWrapped<M>
+    : std::remove_const<decltype(answering_detail::all_members_without_wrapper)> {};
 
 // g++ would warn of each parameter below that has the name of a member of M.
 #ifdef __GNUC__
@@ -296,7 +299,7 @@ class WaitingCalls {
 #endif
 
 /// Makes a StateMachine of M, which needs only `using Transition` and `apply_transition`. It
-/// inherits M's other members, such as its snapshots.
+/// inherits M's other members, such as its snapshots, or takes them for M; see AllMembers.
 ///
 /// Each callback runs exactly once, without a lock, and may make further calls. It runs on the
 /// polling thread, or at once if the queue is full or the replica has stopped. It must not block,
@@ -304,7 +307,7 @@ class WaitingCalls {
 /// only during the callback. A callback that retries must limit its attempts, or it may recurse
 /// without end. Callbacks can run in the destructor, so what they use must outlive the machine.
 template <class M>
-class AnsweringMachine : public M, detail::PollsItsReplica {
+class AnsweringMachine : public answering_detail::Snapshotted<M>, detail::PollsItsReplica {
  public:
     /// What the replica replicates.
     using Transition = RaftCall<typename M::Transition>;
@@ -326,7 +329,9 @@ class AnsweringMachine : public M, detail::PollsItsReplica {
     /// Passes the arguments after the options to M.
     template <class... Arguments>
     explicit AnsweringMachine(const RaftCallOptions& options, Arguments&&... arguments)
-        : M{std::forward<Arguments>(arguments)...}, raft_writes_(options), raft_reads_(options) {}
+        : answering_detail::Snapshotted<M>{std::forward<Arguments>(arguments)...},
+          raft_writes_(options),
+          raft_reads_(options) {}
     // With `const`, this would compete with the options in `AnsweringMachine<M> machine({})`.
     AnsweringMachine(AnsweringMachine&) = delete;
     /// Ends all calls.
@@ -350,6 +355,7 @@ class AnsweringMachine : public M, detail::PollsItsReplica {
     /// the replica ends all calls.
     Time poll(auto& replica, Time now) {
         advance_raft_calls(now);
+        replace_unchecked_raft_snapshot(replica);
         const Time next = run_raft_replica(replica, [&](auto& core) { return core.poll(now); });
         if (replica.status().fault)
             stop_raft_calls();
@@ -363,7 +369,10 @@ class AnsweringMachine : public M, detail::PollsItsReplica {
     void start(auto& replica) {
         accept_raft_calls(replica.status().leader);
         run_raft_replica(replica, [&](auto& core) {
-            core.start([&](Time next) { wait_for_raft_work(raft_alarm_, next); });
+            core.start([&](Time next) {
+                wait_for_raft_work(raft_alarm_, next);
+                replace_unchecked_raft_snapshot(replica);
+            });
             return true;
         });
         stop_raft_calls();
@@ -424,6 +433,13 @@ class AnsweringMachine : public M, detail::PollsItsReplica {
         const auto result = work(raft_core_for_machine(replica));
         running.has_returned = true;
         return result;
+    }
+
+    /// Safety: a snapshot from before AllMembers must not remain until the state's type changes.
+    void replace_unchecked_raft_snapshot([[maybe_unused]] auto& replica) {
+        if constexpr (requires { this->raft_snapshots(); })
+            if (this->raft_snapshots().is_unchecked())
+                replica.request_snapshot("the last one does not record the type of the state");
     }
 
     /// This is a template because, without threads, the alarm cannot wait.

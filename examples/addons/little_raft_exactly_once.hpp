@@ -8,8 +8,7 @@
 //     bank.submit({client, sequence}, payment, 1s,
 //                 [](little_raft::RaftCallStatus status, const Receipt* receipt) { ... });
 //
-// See guide/clients.md. Copy this file, little_raft_answering.hpp, little_raft_encoding.hpp and
-// little_raft_sessions.hpp next to little_raft.hpp.
+// See guide/clients.md.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_EXACTLY_ONCE_HPP
@@ -17,8 +16,8 @@
 
 #include <bit>
 #include <cstdint>
+#include <cstring>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -27,6 +26,7 @@
 #include <variant>
 #include <vector>
 
+#include "little_raft_all_members.hpp"
 #include "little_raft_answering.hpp"
 #include "little_raft_encoding.hpp"
 #include "little_raft_sessions.hpp"
@@ -48,8 +48,8 @@ struct RaftRequest {
     std::optional<OpenSession> opens = {};  ///< If set, the request only opens a session.
 
     /// Returns the size of your transition; see RaftCall::get_size.
-    std::uint64_t get_size() const requires answering_detail::has_size<T> {
-        return answering_detail::size_of(transition);
+    std::uint64_t get_size() const requires encoding_detail::has_size<T> {
+        return encoding_detail::size_of(transition);
     }
 };
 
@@ -83,7 +83,7 @@ class CallHead {
 
 // ===== Recognizing a retry =======================================================================
 
-/// Hashes a transition through its fields(), a word at a time. Snapshots store the result. A custom
+/// Hashes the members of a transition, a word at a time. Snapshots store the result. A custom
 /// encoding is of no use here, since it may give different bytes for equal values.
 class Digest : public encoding_detail::Inspector {
  public:
@@ -93,24 +93,41 @@ class Digest : public encoding_detail::Inspector {
         return digest.sum_;
     }
 
-    void operator()(const auto&... values) { (add(values), ...); }
+    void operator()(const auto&... values) { (write(values), ...); }
+
+    void write(const encoding_detail::Omitted&) {}
+    template <class X>
+    void write(const X& value) {
+        using encoding_detail::Form;
+        constexpr Form form = encoding_detail::form<X>;
+        if constexpr (form == Form::number)
+            add_number(value);
+        else if constexpr (requires(X & any) { any.get_raft_identity(); })
+            write(value.get_raft_identity());
+        else if constexpr (encoding_detail::is_a<X, std::tuple>)  // Even if it has a fields().
+            std::apply(std::ref(*this), value);
+        else if constexpr (form != Form::none &&
+                           (form != Form::fields || encoding_detail::ListsFields<X>))
+            encoding_detail::write_parts(*this, value);
+        else
+            static_assert(sizeof(X*) == 0,
+                          "little_raft: to tell a retry from a different transition, this type "
+                          "must be a plain struct or another supported type, or have void "
+                          "fields(auto& bytes, YourType& value), or a get_raft_identity() const "
+                          "that returns a std::string or a std::tie of its members");
+    }
+
+    template <class N>
+    void write_numbers(const N* numbers, std::size_t count) {
+        if constexpr (sizeof(N) == 1)
+            add_bytes({reinterpret_cast<const char*>(numbers), count});
+        else
+            for (std::size_t i = 0; i < count; ++i) add_number(numbers[i]);
+    }
 
  private:
-    template <class X>
-    void add(const X& value) {
-        constexpr bool has_identity = requires(X & any) { any.get_raft_identity(); };
-        static_assert(has_identity || encoding_detail::ListsFields<X>,
-                      "little_raft: to tell a retry from a different transition, this type needs "
-                      "void fields(auto& bytes, YourType& value), or a get_raft_identity() const "
-                      "that returns a std::string or a std::tie of its members");
-        if constexpr (has_identity)
-            add(value.get_raft_identity());
-        else if constexpr (encoding_detail::ListsFields<X>)
-            fields(*this, const_cast<X&>(value));
-    }
-    void add(const encoding_detail::Omitted&) {}
-    template <Number N>
-    void add(const N& number) {
+    template <class N>
+    void add_number(N number) {
         if constexpr (std::is_floating_point_v<N>)
             add_word(std::bit_cast<std::uint64_t>(static_cast<double>(number)));
         else if constexpr (sizeof(N) == 1)  // The sign of a char depends on the platform.
@@ -118,39 +135,7 @@ class Digest : public encoding_detail::Inspector {
         else
             add_word(static_cast<std::uint64_t>(number));
     }
-    void add(const Time& time) { add(time.time_since_epoch().count()); }
-    void add(const std::string& text) { add_bytes(text); }
-    template <class X>
-    void add(const std::vector<X>& items) {
-        if constexpr (encoding_detail::is_copied_in_bulk<X> && sizeof(X) == 1) {
-            add_bytes({reinterpret_cast<const char*>(items.data()), items.size()});
-        } else {
-            add_word(items.size());
-            for (const X& item : items) add(item);
-        }
-    }
-    template <class K, class V>
-    void add(const std::map<K, V>& items) {
-        add_word(items.size());
-        for (const auto& item : items) (*this)(item.first, item.second);
-    }
-    template <class X>
-    void add(const std::optional<X>& item) {
-        add(item.has_value());
-        if (item) add(*item);
-    }
-    template <class... Xs>
-    void add(const std::variant<Xs...>& item) {
-        add_word(item.index());
-        std::visit(std::ref(*this), item);
-    }
-    template <class... Xs>
-    void add(const std::tuple<Xs...>& items) {
-        std::apply(std::ref(*this), items);
-    }
-
     void add_bytes(std::string_view bytes) {
-        add_word(bytes.size());
         std::uint64_t word = 0;
         for (; bytes.size() >= sizeof word; bytes.remove_prefix(sizeof word)) {
             std::memcpy(&word, bytes.data(), sizeof word);
@@ -200,12 +185,15 @@ session_detail::AnswerOf<M> apply_to(M& machine, const typename M::Transition& t
 /// Makes M Sessionable. The AnsweringMachine above it has the pending calls. What a session keeps
 /// of a request is its digest and its answer as bytes, which makes snapshots cheap.
 template <class M>
-struct InSession : M, session_detail::AddsSessionsLater {
+struct InSession : answering_detail::Snapshotted<M, session_detail::AnswerOf<M>>,
+                   session_detail::AddsSessionsLater {
     using Transition = Borrowed<M>;
+    using Read = session_detail::NoRead;  // A Read of M is not a part of LinearizableReads.
 
     template <class... Arguments>
     explicit InSession(std::in_place_t, Arguments&&... arguments)
-        : M{std::forward<Arguments>(arguments)...} {}
+        : answering_detail::Snapshotted<M, session_detail::AnswerOf<M>>{
+              std::forward<Arguments>(arguments)...} {}
 
     std::string apply_transition(const Transition& request) {
         Writer kept;
@@ -218,9 +206,6 @@ struct InSession : M, session_detail::AddsSessionsLater {
     void register_answer(const SessionAnswer<std::string>& answer) { raft_last_answer = answer; }
 
     SessionAnswer<std::string> raft_last_answer;  // It points into the session table.
-
- private:
-    using Read = void;  // Sessions would take a Read of M for a part of LinearizableReads.
 };
 
 #ifdef __GNUC__
@@ -229,11 +214,11 @@ struct InSession : M, session_detail::AddsSessionsLater {
 
 /// A machine for an AnsweringMachine, with the session table and the snapshots of Sessions.
 template <class M>
-class WithSessions : public Sessions<InSession<M>> {
-    using Base = Sessions<InSession<M>>;
+class WithSessions : public session_detail::SnapshotType<InSession<M>> {
+    using Wrapped = Sessions<InSession<M>>;
     using Answer = session_detail::AnswerOf<M>;
-    using Base::get_pending_reads;
-    using Base::get_pending_transitions;
+    using Data = detail::SnapshotDataOf<Wrapped>;
+    static constexpr bool saves_all = answering_detail::SavesAllMembers<M>;
 
  public:
     using Transition = RaftRequest<typename M::Transition>;
@@ -242,22 +227,49 @@ class WithSessions : public Sessions<InSession<M>> {
 
     template <class... Arguments>
     explicit WithSessions(Arguments&&... arguments)
-        : Base(std::in_place, std::in_place, std::forward<Arguments>(arguments)...) {}
+        : wrapped_(std::in_place, std::in_place, std::forward<Arguments>(arguments)...) {}
+
+    M& machine() { return wrapped_.machine(); }
+    const M& machine() const { return wrapped_.machine(); }
+    SessionState<std::string> sessions() const { return wrapped_.sessions(); }
+    std::optional<std::string_view> get_raft_fault() { return wrapped_.get_raft_fault(); }
+    void register_raft_position(LogPosition at) requires session_detail::hears_positions<M> {
+        wrapped_.register_raft_position(at);
+    }
+
+    Data create_snapshot(Index index, Term term) requires Snapshotting<Wrapped> {
+        return wrapped_.create_snapshot(index, term);
+    }
+    Data create_snapshot(Index index, Term term,
+                         const Membership& members) requires Snapshotting<Wrapped, Membership> {
+        return wrapped_.create_snapshot(index, term, members);
+    }
+    template <class Config = typename Wrapped::Config>
+    void set_snapshot(const Snapshot<Data, Config>& snapshot) requires
+        session_detail::Restores<Wrapped, Config> {
+        wrapped_.set_snapshot(snapshot);
+        if constexpr (saves_all)
+            if (raft_snapshots().has_other_results())
+                wrapped_.table_.change_answers([&](std::string& kept) {
+                    raft_snapshots().convert_result(kept, sizeof(Borrowed<M>::digest));
+                });
+    }
+    auto& raft_snapshots() requires saves_all { return wrapped_.machine().raft_snapshots(); }
 
     Reply apply_transition(const Transition& request) {
-        if (Base::fault()) return Reply(std::in_place_index<0>, RaftCallReason::stopped);
+        if (wrapped_.fault()) return Reply(std::in_place_index<0>, RaftCallReason::stopped);
         if (request.opens) {
-            Base::apply_transition({.command = *request.opens});
-            return Reply(std::in_place_index<1>, Base::machine().raft_last_answer.client);
+            wrapped_.apply_transition({.command = *request.opens});
+            return Reply(std::in_place_index<1>, wrapped_.machine().raft_last_answer.client);
         }
         if (request.id) return apply_once(*request.id, request.transition);
         return Reply(std::in_place_index<2>,
-                     exactly_once_detail::apply_to<M>(Base::machine(), request.transition));
+                     exactly_once_detail::apply_to<M>(machine(), request.transition));
     }
 
  private:
     Reply apply_once(RaftRequestId id, const typename M::Transition& transition) {
-        const auto* session = Base::find_raft_session(id.client);
+        const auto* session = wrapped_.table_.find(id.client);
         if (!session) return Reply(std::in_place_index<0>, RaftCallReason::session_expired);
         // The session keeps the answers to its latest sequence numbers, so no request is ever too
         // far ahead, and clients need not say which answers they have received.
@@ -265,10 +277,10 @@ class WithSessions : public Sessions<InSession<M>> {
             id.sequence - (std::min)(id.sequence, session->answers_max - 1);
         const std::uint64_t digest = Digest::of(transition);
         std::optional<Answer> answer;
-        Base::apply_transition(
+        wrapped_.apply_transition(
             {id.client, id.sequence, first_kept, Borrowed<M>{&transition, digest, &answer}});
         if (answer) return Reply(std::in_place_index<2>, std::move(*answer));
-        const std::string* kept = Base::machine().raft_last_answer.answer;
+        const std::string* kept = wrapped_.machine().raft_last_answer.answer;
         if (!kept) return Reply(std::in_place_index<0>, RaftCallReason::sequence_too_old);
         return repeat_answer({*kept}, digest);
     }
@@ -283,12 +295,11 @@ class WithSessions : public Sessions<InSession<M>> {
         if (!answer) return Reply(std::in_place_index<0>, RaftCallReason::sequence_too_old);
         return Reply(std::in_place_index<2>, std::move(*answer));
     }
+
+    Wrapped wrapped_;
 };
 
 }  // namespace exactly_once_detail
-
-/// Lists the fields of a request's id for little_raft_encoding.hpp.
-void fields(auto& bytes, RaftRequestId& id) { bytes(id.client, id.sequence); }
 
 /// Lists the fields of a call for little_raft_encoding.hpp. The head encodes those that are omitted
 /// here.
@@ -302,7 +313,8 @@ void fields(auto& bytes, RaftCall<RaftRequest<T>>& call) {
 /// An AnsweringMachine with client sessions [PhD 6.3], which are a part of the replicated state
 /// and of its snapshots. It has the same `poll`, `start` and `notify`, and the same rules for
 /// callbacks. M needs only `using Transition` and `apply_transition`, whose result
-/// little_raft_encoding.hpp must support. M may have snapshots, which the Storage saves.
+/// little_raft_encoding.hpp must support. M may have snapshots, such as AllMembers, which the
+/// Storage saves.
 template <class M>
 class ExactlyOnceMachine : public AnsweringMachine<exactly_once_detail::WithSessions<M>> {
     using Inner = exactly_once_detail::WithSessions<M>;

@@ -18,12 +18,10 @@
 //
 // The other files hold one record each, and are replaced as a whole: `log.snapshot`, `log.owner`
 // with the replica's id, and `log.types` and `log.snapshot.types` with the layouts of the stored
-// types. Releases before 0.8.0 neither wrote nor read them. A layout says nothing about the content
-// of a string or of a custom encoding.
+// types; see little_raft_layout.hpp. Releases before 0.8.0 neither wrote nor read them.
 //
-// Copy this file and little_raft_encoding.hpp next to little_raft.hpp. It needs a POSIX system.
-// Once the replica runs, only sync() waits for the disk (see little_raft_syncs_beside.hpp). After a
-// compact(), it writes the rest of the log anew.
+// It needs a POSIX system. Once the replica runs, only sync() waits for the disk (see
+// little_raft_syncs_beside.hpp). After a compact(), it writes the rest of the log anew.
 //
 // SPDX-License-Identifier: MIT
 #ifndef LITTLE_RAFT_FILE_STORAGE_HPP
@@ -37,12 +35,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <memory>
 #include <mutex>
 #include <stdexcept>
 #include <system_error>
 
 #include "little_raft_encoding.hpp"
+#include "little_raft_layout.hpp"
 
 namespace little_raft {
 
@@ -164,18 +162,13 @@ bool replace_file(auto& directory, const std::string& name, std::string_view byt
 
 namespace file_storage_detail {
 
+using layout_detail::checksum;
+
 struct Record {
     std::uint64_t synced;  // How much of the file was synced when this was written.
     std::string_view body;
 };
 inline constexpr std::size_t header_size = 4 * sizeof(std::uint64_t);
-
-/// FNV-1a. Two texts that differ in one byte have different ones.
-inline std::uint64_t checksum(std::string_view text) {
-    std::uint64_t sum = 0xcbf29ce484222325;
-    for (char c : text) sum = (sum ^ static_cast<unsigned char>(c)) * 0x100000001b3;
-    return sum;
-}
 
 /// Encodes a value behind a blank header, which seal() fills in.
 std::string draft(const auto& value) {
@@ -219,129 +212,9 @@ std::optional<X> read_value(auto& disk, const std::string& name) {
     return value;
 }
 
-/// How a type is encoded. A path such as "value.2.0" selects a field, and then a part of that
-/// field. Nested structs add no level, because they add no bytes.
-struct Layout {
-    std::map<std::string, std::string> kinds;                      // By path.
-    std::map<std::string, std::vector<std::string>> alternatives;  // The names in each variant.
-
-    bool operator==(const Layout&) const = default;
-    friend void fields(auto& bytes, Layout& layout) { bytes(layout.kinds, layout.alternatives); }
-
-    /// Says why this type would misread what `stored` has written, if it would. A variant may gain
-    /// alternatives at its end. Only a name that has moved is a conflict, so neither a renamed type
-    /// nor a compiler that spells names differently causes one.
-    std::optional<std::string> conflict_with(const Layout& stored) const {
-        for (const auto& [path, old_names] : stored.alternatives) {
-            if (!alternatives.contains(path)) continue;
-            const std::vector<std::string>& names = alternatives.at(path);
-            for (std::size_t i = 0; i < old_names.size(); ++i) {
-                const bool stays = i < names.size() && names[i] == old_names[i];
-                if (!stays && std::count(names.begin(), names.end(), old_names[i]) > 0)
-                    return old_names[i] + " has moved within its variant";
-            }
-        }
-        for (const auto& [path, kind] : stored.kinds)
-            if (kinds.contains(path) && kinds.at(path) != kind)
-                return path + " was " + kind + ", and is now " + kinds.at(path);
-        return std::nullopt;
-    }
-};
-
-template <class X>
-std::string name_of() {
-    const std::string_view signature = __PRETTY_FUNCTION__;
-    const std::string_view rest = signature.substr(signature.find("X = ") + 4);
-    return std::string(rest.substr(0, rest.find_first_of(";]")));
-}
-
-/// Finds the Layout of a type by passing itself to fields(). Its cases are those of Writer.
-class LayoutInspector : public encoding_detail::Inspector {
- public:
-    template <class X>
-    static Layout layout_of() {
-        Layout layout;
-        LayoutInspector(layout, {}, {}).add_part<X>("value");
-        return layout;
-    }
-
-    void operator()(const auto&... values) { (add(values), ...); }
-
- private:
-    LayoutInspector(Layout& layout, std::string path, std::vector<std::string> outer)
-        : layout_(&layout), path_(std::move(path)), outer_(std::move(outer)) {}
-
-    template <class X>
-    void add(const X& value) {
-        if constexpr (encoding_detail::ListsFields<X>) {
-            encoding_detail::check_members(const_cast<X&>(value));
-            fields(*this, const_cast<X&>(value));
-        } else {
-            add_field("a custom encoding");
-        }
-    }
-    template <Number N>
-    void add(const N&) {
-        const std::string bits = std::to_string(8 * sizeof(N));
-        if (std::is_same_v<N, bool>)
-            add_field("bool");
-        else if (std::is_same_v<N, char>)  // Its sign depends on the platform.
-            add_field("char");
-        else if (std::is_enum_v<N>)
-            add_field("enum" + bits);
-        else if (std::is_floating_point_v<N>)
-            add_field("float" + bits);
-        else
-            add_field((std::is_signed_v<N> ? "int" : "uint") + bits);
-    }
-    void add(const encoding_detail::Omitted&) {}
-    void add(const Time&) { add_field("time"); }
-    void add(const std::string&) { add_field("string"); }
-    template <class X>
-    void add(const std::vector<X>&) {
-        add_field<X>("vector");
-    }
-    template <class K, class V>
-    void add(const std::map<K, V>&) {
-        add_field<K, V>("map");
-    }
-    template <class X>
-    void add(const std::optional<X>&) {
-        add_field<X>("optional");
-    }
-    template <class... Xs>
-    void add(const std::variant<Xs...>&) {
-        layout_->alternatives[add_field<Xs...>("variant")] = {name_of<Xs>()...};
-    }
-
-    /// Returns the path of the field.
-    template <class... Parts>
-    std::string add_field(const std::string& kind) {
-        std::string path = path_ + '.' + std::to_string(count_++);
-        layout_->kinds[path] = kind;
-        [[maybe_unused]] int part = 0;
-        (add_part<Parts>(path + '.' + std::to_string(part++)), ...);
-        return path;
-    }
-
-    template <class X>
-    void add_part(const std::string& path) {
-        if (std::count(outer_.begin(), outer_.end(), name_of<X>()) > 0) return;
-        LayoutInspector part(*layout_, path, outer_);
-        part.outer_.push_back(name_of<X>());
-        part.add(*std::make_unique<X>());
-        layout_->kinds[path] = std::to_string(part.count_) + " fields";
-    }
-
-    Layout* layout_;
-    std::string path_;
-    std::vector<std::string> outer_;  // The types around this part, since one may contain itself.
-    int count_ = 0;
-};
-
 }  // namespace file_storage_detail
 
-/// T and the state machine's SnapshotData need a fields(); see little_raft_encoding.hpp. The stored
+/// little_raft_encoding.hpp must support T and the state machine's SnapshotData. The stored
 /// log is kept in memory, too, for compact().
 template <class T, class Config = Noop, class Disk = Directory>
 class FileStorage {
@@ -427,12 +300,10 @@ class FileStorage {
     struct Vote {
         Term term;
         std::optional<ReplicaId> voted_for;
-        friend void fields(auto& bytes, Vote& vote) { bytes(vote.term, vote.voted_for); }
     };
     struct Append {
         Index first;
         std::vector<Entry<T, Config>> entries;
-        friend void fields(auto& bytes, Append& append) { bytes(append.first, append.entries); }
     };
     using Change = std::variant<StoredState<T, Config>, Vote, Append>;  // A file begins with all.
 
@@ -464,13 +335,14 @@ class FileStorage {
     /// Records the layout of X, unless the file holds values that X would misread.
     template <class X>
     void check_layout(const std::string& file, bool holds_values) {
-        using file_storage_detail::Layout;
+        using layout_detail::Layout;
         const std::string name = file + ".types";
-        const Layout layout = file_storage_detail::LayoutInspector::layout_of<X>();
+        const Layout layout = layout_detail::layout_of<X>();
         const auto stored = file_storage_detail::read_value<Layout>(*disk_, name);
         if (stored == layout) return;
-        if (const auto conflict =
-                stored && holds_values ? layout.conflict_with(*stored) : std::nullopt)
+        if (const auto conflict = stored && holds_values
+                                      ? layout.conflict_with(*stored, Layout::Appending::refused)
+                                      : std::nullopt)
             throw std::runtime_error("the file " + file + " was written for a different type: " +
                                      *conflict + ". Restore the old type, or delete " + name +
                                      " if the new one gives the stored bytes the same meaning");

@@ -182,20 +182,6 @@ struct NoAnswer {
     friend bool operator==(const NoAnswer&, const NoAnswer&) = default;
 };
 
-namespace session_detail {
-
-/// Safety: our fields() wins over a program's own that matches less exactly, for example through a
-/// const reference. That would change the format of its files, perhaps only for writing.
-void list_fields(auto& bytes, const auto& value, auto&... members) {
-    static_assert(
-        !requires { fields(bytes, value); },
-        "little_raft: remove your own fields() for the types of little_raft_sessions.hpp; "
-        "the changelog of 0.9.0 says how to keep your stored data");
-    bytes(members...);
-}
-
-}  // namespace session_detail
-
 /// What is known of one client.
 template <class A>
 struct Session {
@@ -204,9 +190,6 @@ struct Session {
         LITTLE_RAFT_NO_UNIQUE_ADDRESS A answer;
         bool operator==(const Kept& other) const requires std::equality_comparable<A> {
             return sequence == other.sequence && answer == other.answer;
-        }
-        friend void fields(auto& bytes, Kept& kept) {
-            session_detail::list_fields(bytes, kept, kept.sequence, kept.answer);
         }
     };
     ClientId client = {};
@@ -239,36 +222,6 @@ struct SessionedSnapshot {
         return machine == other.machine && sessions == other.sessions;
     }
 };
-
-// ===== The fields, for little_raft_encoding.hpp ==================================================
-
-void fields(auto&, CloseSession&) {}
-void fields(auto&, NoAnswer&) {}
-void fields(auto& bytes, ClientId& client) {
-    session_detail::list_fields(bytes, client, client.value);
-}
-void fields(auto& bytes, OpenSession& open) {
-    session_detail::list_fields(bytes, open, open.sessions_max, open.answers_max);
-}
-
-template <class T>
-void fields(auto& bytes, Sessioned<T>& request) {
-    session_detail::list_fields(bytes, request, request.client, request.sequence,
-                                request.first_unanswered, request.command);
-}
-template <class A>
-void fields(auto& bytes, Session<A>& session) {
-    session_detail::list_fields(bytes, session, session.client, session.first_unanswered,
-                                session.answers_max, session.answers);
-}
-template <class A>
-void fields(auto& bytes, SessionState<A>& state) {
-    session_detail::list_fields(bytes, state, state.opened, state.sessions);
-}
-template <class D, class A>
-void fields(auto& bytes, SessionedSnapshot<D, A>& snapshot) {
-    session_detail::list_fields(bytes, snapshot, snapshot.machine, snapshot.sessions);
-}
 
 // ===== What you write ============================================================================
 
@@ -342,14 +295,23 @@ inline constexpr bool has_part_of_snapshotting = (requires { typename M::Snapsho
                                                  (requires { &M::get_snapshot; }) ||
                                                  (requires { &M::create_snapshot; }) ||
                                                  (requires { &M::set_snapshot; });
-/// Whether M's snapshots are those of a cluster whose members can change.
-template <class M>
-inline constexpr bool saves_members = !Snapshotting<M> && requires(M & machine) {
-    machine.create_snapshot(Index{}, Term{}, Membership{});
+template <class M, class Config>
+concept Restores = requires(M& machine, const Snapshot<typename M::SnapshotData, Config>& taken) {
+    machine.set_snapshot(taken);
 };
 template <class M>
-inline constexpr bool has_part_of_reads = (requires { typename M::Read; }) ||
-                                          (requires { &M::get_pending_reads; }) ||
+concept MentionsMembers = (requires(M & m) { m.create_snapshot(Index{}, Term{}, Membership{}); }) ||
+                          (!Restores<M, Noop> && Restores<M, Membership>);
+/// Whether M's snapshots are only those of a cluster whose members can change. If only one of its
+/// two functions says so, the other is the mistake.
+template <class M>
+inline constexpr bool saves_members = !Snapshotting<M> && MentionsMembers<M>;
+/// A wrapper declares this as its Read, to hide an unrelated type of that name.
+struct NoRead {};
+template <class M>
+concept HasReadType = !std::is_same_v<typename M::Read, NoRead>;
+template <class M>
+inline constexpr bool has_part_of_reads = HasReadType<M> || (requires { &M::get_pending_reads; }) ||
                                           (requires { &M::apply_read; }) ||
                                           (requires { &M::abandon_read; });
 template <class M>
@@ -528,6 +490,11 @@ class Table {
         return place == places_.end() ? nullptr : &*place->second;
     }
 
+    void change_answers(auto change) {
+        for (Session<A>& session : by_use_)
+            for (Kept& kept : session.answers) change(kept.answer);
+    }
+
     SessionState<A> save() const { return {opened_, {by_use_.begin(), by_use_.end()}}; }
 
     /// False, and empty, if no table can have been like that.
@@ -566,6 +533,11 @@ class Table {
 
 }  // namespace session_detail
 
+namespace exactly_once_detail {
+template <class M>
+class WithSessions;  // See little_raft_exactly_once.hpp.
+}  // namespace exactly_once_detail
+
 // ===== Sessions ==================================================================================
 
 /// The machine M, for clients that may ask again. A StateMachine; Snapshotting and
@@ -597,6 +569,7 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
     static constexpr bool encoding = session_detail::has_part_of_encoding<M>;
     static constexpr bool in_bytes = snapshotting && detail::ByteString<D>;
     static constexpr bool saves_members = session_detail::saves_members<M>;
+    static constexpr bool takes_members = saves_members || Snapshotting<M, Membership>;
     static constexpr bool adds_later = std::is_base_of_v<session_detail::AddsSessionsLater, M>;
     using Config = std::conditional_t<saves_members, Membership, Noop>;
 
@@ -684,7 +657,7 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
     Data create_snapshot(Index index, Term term) requires(snapshotting && !saves_members) {
         return create_both_parts(index, term);
     }
-    Data create_snapshot(Index index, Term term, const Membership& members) requires saves_members {
+    Data create_snapshot(Index index, Term term, const Membership& members) requires takes_members {
         return create_both_parts(index, term, members);
     }
 
@@ -699,7 +672,9 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
                                       std::move(own->membership)};
     }
 
-    void set_snapshot(const Snapshot<Data, Config>& snapshot) requires snapshotting {
+    template <class Given = Config>
+    void set_snapshot(const Snapshot<Data, Given>& snapshot) requires(
+        snapshotting && (std::is_same_v<Given, Config> || takes_members)) {
         auto parts = split(snapshot.data);
         fault_.reset();
         if (!parts || !table_.load(parts->second)) {
@@ -709,8 +684,8 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
             return;
         }
         if constexpr (keeps_snapshot) saved_ = {snapshot.last_included, std::move(parts->second)};
-        machine_.set_snapshot(Snapshot<D, Config>{snapshot.last_included, std::move(parts->first),
-                                                  snapshot.membership});
+        machine_.set_snapshot(Snapshot<D, Given>{snapshot.last_included, std::move(parts->first),
+                                                 snapshot.membership});
     }
 
     // ----- LinearizableReads, if M does them -----------------------------------------------------
@@ -721,11 +696,10 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
     }
     void abandon_read(const Question& read) requires reading { machine_.abandon_read(read); }
 
- protected:
-    /// Returns null if there is no such session.
-    const Session<Answer>* find_raft_session(ClientId client) const { return table_.find(client); }
-
  private:
+    template <class>
+    friend class exactly_once_detail::WithSessions;
+
     // "sessions", read backwards.
     static constexpr std::uint64_t magic = 0x73657373696f6e73;
     static constexpr std::size_t trailer = 16;

@@ -18,27 +18,17 @@ inline void require(bool holds, const char* problem) {
 struct Bid {
     std::string item;
     int amount = 0;
-    std::uint64_t get_size() const { return item.size(); }  // for the limits in Options
 };
-void fields(auto& bytes, Bid& bid) { bytes(bid.item, bid.amount); }
 
-class Auction {
- public:
+struct Auction {
     using Transition = Bid;
-    using SnapshotData = std::string;  // A snapshot that is a string is sent in chunks.
+    using SnapshotData = lr::AllMembers;  // The library saves and restores the members.
 
     // The result is the client's answer.
     std::string apply_transition(const Bid& bid) {
         if (bid.amount <= highest[bid.item]) return "too low";
         highest[bid.item] = bid.amount;
         return "accepted";
-    }
-
-    std::string create_snapshot(lr::Index, lr::Term) { return lr::encode(highest); }
-    void set_snapshot(const lr::Snapshot<std::string>& snapshot) {
-        auto decoded = lr::decode<decltype(highest)>(snapshot.data);
-        require(decoded.has_value(), "cannot decode the snapshot");
-        highest = std::move(*decoded);
     }
 
     std::map<std::string, int> highest;

@@ -9,16 +9,6 @@
 
 #include "clients.hpp"
 
-// A snapshot replaces the log entries that changed the members, so it must record who they were.
-struct AuctionWithMembers : Auction {
-    std::string create_snapshot(lr::Index index, lr::Term term, const lr::Membership&) {
-        return Auction::create_snapshot(index, term);
-    }
-    void set_snapshot(const lr::Snapshot<std::string, lr::Membership>& snapshot) {
-        Auction::set_snapshot({snapshot.last_included, snapshot.data});
-    }
-};
-
 void print_membership(const lr::Membership& membership, lr::MembershipState state) {
     using enum lr::TransitionState;  // MembershipState is another name for this type.
     if (state == applied && membership.outgoing.empty()) {
@@ -52,7 +42,7 @@ int main(int count, char** arguments) try {
         return 0;
     }
     Storage storage(directory);
-    lr::ExactlyOnceMachine<AuctionWithMembers> auction;
+    Machine auction;
 
     asio::io_context io;
     // The transport can listen only on an IP address. With host names, set bind to "".

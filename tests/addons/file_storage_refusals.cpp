@@ -84,6 +84,61 @@ struct Boxed {
 void fields(Writer& bytes, Boxed& boxed) { bytes(*boxed.value); }
 void fields(Reader& bytes, Boxed& boxed) { bytes(*(boxed.value = std::make_shared<int>())); }
 
+struct Transfer {
+    std::string to, from;
+};
+struct Reordered {
+    std::string from, to;
+};
+struct ListedAsBefore {
+    std::string from, to;
+    friend void fields(auto& bytes, ListedAsBefore& value) { bytes(value.to, value.from); }
+};
+struct ListedInReverse {
+    std::string to, from;
+    friend void fields(auto& bytes, ListedInReverse& value) { bytes(value.from, value.to); }
+};
+struct Renamed {
+    std::string receiver, sender;
+};
+
+class Money {
+ public:
+    friend void fields(auto& bytes, Money& money) { bytes(money.cents_); }
+
+ private:
+    int cents_ = 0;
+};
+template <class Member>
+struct Limits {
+    Member low, high;
+};
+template <class Member>
+struct SwappedLimits {
+    Member high, low;
+};
+
+/// Reflection cannot open this struct.
+struct WithUnion {
+    int kind = 0;
+    union {
+        int number;
+        float real;
+    };
+    friend void fields(auto& bytes, WithUnion& value) { bytes(value.kind, value.number); }
+};
+
+enum class Kind { deposit, withdrawal };
+enum class Inserted { deposit, interest, withdrawal };
+enum class Appended { deposit, withdrawal, interest };
+enum class Numbered { deposit = 0, interest = 2, withdrawal = 1 };
+
+/// The content of log.types in 0.8.0.
+struct LayoutWithoutNames {
+    std::map<std::string, std::string> kinds;
+    std::map<std::string, std::vector<std::string>> alternatives;
+};
+
 }  // namespace
 
 TEST_CASE("a log is not created where a replica has run") {
@@ -213,4 +268,63 @@ TEST_CASE("recursive types and types with a custom encoding can be stored") {
     CHECK(first_in<Tree>(trees).children.size() == 2);
     MemoryDisk boxes = disk_with(Boxed{std::make_shared<int>(7)});
     CHECK(*first_in<Boxed>(boxes).value == 7);
+}
+
+TEST_CASE("members of one type may be renamed, but not swapped") {
+    MemoryDisk disk = disk_with(Transfer{"ann", "bob"});
+    const auto before = contents_of(disk);
+    CHECK_THROWS_WITH(Files<Reordered>{disk}, Contains("'to' has moved"));
+    CHECK_THROWS_WITH(Files<ListedInReverse>{disk}, Contains("'to' has moved"));
+    CHECK(contents_of(disk) == before);
+    CHECK(first_in<ListedAsBefore>(disk).to == "ann");
+    CHECK(first_in<Renamed>(disk).receiver == "ann");
+}
+
+TEST_CASE_TEMPLATE("swapped members are found whatever their type is", Member, Transfer, Money,
+                   Deposit, std::pair<int, int>, std::vector<int>, std::array<char, 2>) {
+    MemoryDisk disk = disk_with(Limits<Member>{});
+    CHECK_THROWS_WITH(Files<SwappedLimits<Member>>{disk}, Contains("has moved"));
+    MemoryDisk nested = disk_with(std::map<int, std::optional<Limits<Member>>>{});
+    CHECK_THROWS_WITH((Files<std::map<int, std::optional<SwappedLimits<Member>>>>{nested}),
+                      Contains("has moved"));
+}
+
+TEST_CASE("an enumerator may be appended, but not inserted") {
+    MemoryDisk disk = disk_with(Kind::withdrawal);
+    CHECK_THROWS_WITH(Files<Inserted>{disk}, Contains("'withdrawal' has moved"));
+    CHECK(first_in<Appended>(disk) == Appended::withdrawal);
+    CHECK(first_in<Numbered>(disk) == Numbered::withdrawal);
+    MemoryDisk lists = disk_with(std::vector<Kind>{});
+    CHECK_THROWS_WITH(Files<std::vector<Inserted>>{lists}, Contains("has moved"));
+}
+
+TEST_CASE("the unit of a duration and the size of an array belong to the type") {
+    MemoryDisk disk = disk_with(std::chrono::seconds(5));
+    CHECK_THROWS_WITH(Files<std::chrono::milliseconds>{disk}, Contains("is now a duration"));
+    CHECK_THROWS_WITH(Files<std::chrono::sys_seconds>{disk}, Contains("is now a time point"));
+    MemoryDisk arrays = disk_with(std::vector<std::array<int, 2>>{});
+    CHECK_THROWS_WITH((Files<std::vector<std::array<int, 3>>>{arrays}), Contains("an array of 3"));
+}
+
+TEST_CASE("a member cannot be appended to a command") {
+    MemoryDisk disk = disk_with(std::vector<Deposit>{});
+    CHECK_THROWS_WITH((Files<std::vector<Pair<Deposit, int>>>{disk}), Contains("is now 2 fields"));
+}
+
+TEST_CASE("a struct that reflection cannot open is stored without names") {
+    MemoryDisk disk = disk_with(WithUnion{1, {2}});
+    CHECK(first_in<WithUnion>(disk).number == 2);
+}
+
+TEST_CASE("a layout without names is accepted, and the new one has the same kinds") {
+    const LayoutWithoutNames old{
+        {{"value", "2 fields"}, {"value.0", "string"}, {"value.1", "string"}}, {}};
+    MemoryDisk disk = disk_with(Transfer{"ann", "bob"});
+    const auto recorded = file_storage_detail::read_value<LayoutWithoutNames>(disk, "log.types");
+    CHECK(recorded.value().kinds == old.kinds);
+
+    REQUIRE(replace_file(disk, "log.types",
+                         file_storage_detail::seal(file_storage_detail::draft(old))));
+    CHECK(first_in<Transfer>(disk).to == "ann");
+    CHECK_THROWS_WITH(Files<Reordered>{disk}, Contains("has moved"));
 }

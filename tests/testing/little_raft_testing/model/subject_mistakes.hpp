@@ -73,7 +73,7 @@ constexpr auto mistake_in_states() {
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the Machine has no default constructor, so the subject needs "
             "static Machine machine()");
-    else if constexpr (!Traits::members_change && Snapshotting<M, Membership>)
+    else if constexpr (!Traits::members_change && !Snapshotting<M> && Snapshotting<M, Membership>)
         return LITTLE_RAFT_SUBJECT_MISTAKE(
             "the machine's snapshots have a Membership, so the subject needs "
             "static constexpr bool members_change = true");
