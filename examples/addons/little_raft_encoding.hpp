@@ -101,34 +101,31 @@ void check_items() {
                   "little_raft: a container of empty structs cannot be encoded; use a number");
 }
 
-/// Passes the numbers that make up a value to `sink`, which has write() for any value, and
+/// Passes the numbers that make up a value to `sink`, which has () and write() for any values, and
 /// write_numbers() for a string or a container that is copied in bulk.
 template <class Sink, class X>
 void write_parts(Sink& sink, const X& value) {
-    const auto write = [&](const auto&... parts) { (sink.write(parts), ...); };
     if constexpr (form<X> == Form::time) {
-        write(encoding_detail::count_of(value));
+        sink.write(encoding_detail::count_of(value));
     } else if constexpr (form<X> == Form::text || form<X> == Form::list || form<X> == Form::array) {
-        if constexpr (form<X> != Form::array) write(std::uint64_t{value.size()});
+        if constexpr (form<X> != Form::array) sink.write(std::uint64_t{value.size()});
         if constexpr (form<X> == Form::list) check_items<X>();
         if constexpr (form<X> == Form::text || IsCopiedInBulk<X>)
             sink.write_numbers(value.data(), value.size());
         else
-            encoding_detail::for_each_item(value, write);
+            encoding_detail::for_each_item(value, sink);
     } else if constexpr (form<X> == Form::optional) {
-        write(value.has_value());
-        if (value) write(*value);
+        sink.write(value.has_value());
+        if (value) sink.write(*value);
     } else if constexpr (form<X> == Form::variant) {
         static_assert(std::variant_size_v<X> <= 256,
                       "little_raft: a variant may have at most 256 alternatives; nest variants");
-        write(static_cast<std::uint8_t>(value.index()));
-        std::visit(write, value);
+        sink.write(static_cast<std::uint8_t>(value.index()));
+        std::visit(sink, value);
     } else if constexpr (form<X> == Form::members) {
-        encoding_detail::with_members(value, write);
-    } else if constexpr (form<X> == Form::fields) {
-        encoding_detail::call_fields(sink, const_cast<X&>(value));  // fields() only reads it here.
+        encoding_detail::with_members(value, sink);
     } else {
-        refuse_type<X>();
+        encoding_detail::call_fields(sink, const_cast<X&>(value));  // fields() only reads it here.
     }
 }
 
@@ -145,12 +142,23 @@ struct Writer {
     template <class X>
     void write(const X& value) {
         if constexpr (encoding_detail::Number<X>)
-            write_numbers(&value, 1);
-        else if constexpr (!std::is_same_v<X, encoding_detail::Omitted>)
+            write_number(value);
+        else if constexpr (encoding_detail::form<X> == encoding_detail::Form::none)
+            encoding_detail::refuse_type<X>();
+        else
             encoding_detail::write_parts(*this, value);
     }
     void write_numbers(const auto* numbers, std::size_t count) {
         bytes.append(reinterpret_cast<const char*>(numbers), count * sizeof(*numbers));
+    }
+
+ private:
+#if __has_cpp_attribute(gnu::flatten)
+    [[gnu::flatten]]  // g++ may otherwise call append(), which has to copy a size that varies.
+#endif
+    void
+    write_number(const auto& number) {
+        write_numbers(&number, 1);
     }
 };
 
@@ -170,8 +178,7 @@ struct Reader {
         static_assert(!std::is_const_v<X>,
                       "little_raft: a const member cannot be decoded; remove the const, or write a "
                       "fields() that lists it as bytes.omit(value.member)");
-        if constexpr (!std::is_const_v<X> && !std::is_same_v<X, encoding_detail::Omitted>)
-            read_as<encoding_detail::form<X>>(value);
+        if constexpr (!std::is_const_v<X>) read_as<encoding_detail::form<X>>(value);
     }
 
  private:
@@ -185,7 +192,8 @@ struct Reader {
             read_time(value);
         } else if constexpr (form == Form::text) {
             const std::size_t size = read_size();
-            value = bytes.substr(0, size);
+            value.clear();
+            value.append(bytes.data(), size);
             bytes.remove_prefix(size);
         } else if constexpr (form == Form::list) {
             read_list(value);
@@ -201,7 +209,7 @@ struct Reader {
         } else if constexpr (form == Form::variant) {
             read_variant(value, std::make_index_sequence<std::variant_size_v<X>>());
         } else if constexpr (form == Form::members) {
-            encoding_detail::with_members(value, [&](auto&... members) { (*this)(members...); });
+            encoding_detail::with_members(value, *this);
         } else if constexpr (form == Form::fields) {
             static_assert(!encoding_detail::TakesCopy<X, Reader>,
                           "little_raft: fields() must take its value as YourType&, or decoding "

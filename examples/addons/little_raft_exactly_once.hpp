@@ -95,7 +95,6 @@ class Digest : public encoding_detail::Inspector {
 
     void operator()(const auto&... values) { (write(values), ...); }
 
-    void write(const encoding_detail::Omitted&) {}
     template <class X>
     void write(const X& value) {
         using encoding_detail::Form;

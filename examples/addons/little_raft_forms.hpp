@@ -25,7 +25,7 @@
 
 namespace little_raft::encoding_detail {
 
-/// Takes the place of a member that is not encoded.
+/// Takes the place of a member that is not encoded. It has no members, and so no bytes.
 struct Omitted {};
 inline Omitted omitted;
 
@@ -114,16 +114,16 @@ constexpr Form form_of() {
 }
 
 /// Calls `use` once with all members of a plain struct, a pair or a tuple, and returns its result.
-template <class X>
-auto with_members(X& value, auto use) {
+template <class X, class Use>
+auto with_members(X& value, Use&& use) {
     using Plain = std::remove_const_t<X>;
+    [[maybe_unused]] constexpr reflection_detail::FieldCount<member_count<Plain>> count;
     if constexpr (IsTuple<Plain>)
         return std::apply(use, value);
     else if constexpr (member_count<Plain> == 0)
         return use();
     else
-        return reflection_detail::with_fields(value, use,
-                                              reflection_detail::FieldCount<member_count<Plain>>());
+        return reflection_detail::with_fields<X, Use&>(value, use, count);
 }
 
 template <class... Xs>
@@ -157,7 +157,7 @@ using PartsOf = decltype(parts_of<X, form>());
 
 /// Calls `use` with each item of a container. For a map, it gets the key and the value.
 template <class X>
-void for_each_item(const X& items, auto use) {
+void for_each_item(const X& items, auto& use) {
     if constexpr (is_a<X, std::map>)
         for (const auto& item : items) use(item.first, item.second);
     else

@@ -251,12 +251,11 @@ class LayoutInspector : public encoding_detail::Inspector {
         description_->layout.kinds[part().path] = std::to_string(part().fields.size()) + " fields";
     }
 
-    void add(const encoding_detail::Omitted&) {}
     template <class X>
     void add(const X& value) {
         if constexpr (form<X> == Form::members) {
             names_.add(value);
-            encoding_detail::with_members(value, [&](const auto&... all) { (*this)(all...); });
+            encoding_detail::with_members(value, *this);
         } else if constexpr (form<X> == Form::fields && encoding_detail::ListsFields<X>) {
             names_.add(value);
             encoding_detail::call_fields(*this, const_cast<X&>(value));

@@ -65,9 +65,9 @@ class SizeInspector : public Inspector {
         else if constexpr (form<X> == Form::optional)
             value ? add(*value) : void();
         else if constexpr (form<X> == Form::variant)
-            std::visit([&](const auto& chosen) { add(chosen); }, value);
+            std::visit(*this, value);
         else if constexpr (form<X> == Form::members)
-            encoding_detail::with_members(value, [&](const auto&... all) { (*this)(all...); });
+            encoding_detail::with_members(value, *this);
         else if constexpr (form<X> == Form::fields)
             fields(*this, const_cast<X&>(value));
     }
@@ -77,7 +77,7 @@ class SizeInspector : public Inspector {
         using Item = typename X::value_type;
         if constexpr (form<X> == Form::list) size_ += std::uint64_t{items.size()} * sizeof(Item);
         if constexpr (!std::is_trivially_destructible_v<Item>)
-            encoding_detail::for_each_item(items, [&](const auto&... all) { (*this)(all...); });
+            encoding_detail::for_each_item(items, *this);
     }
 
     std::uint64_t size_ = 0;

@@ -1,5 +1,5 @@
-// The check that a fields() lists all members must accept every correct list. The lists that do not
-// compile are in tests/build/must_not_compile.
+// The check that a fields() lists all members must accept every correct list. The wrong ones that
+// do not compile are in tests/build/must_not_compile.
 #include <doctest/doctest.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -46,6 +46,86 @@ struct Forgotten {
 };
 void fields(auto&, Forgotten&) {}
 
+struct Twice {
+    std::int64_t id = 0;
+    int x = 0, y = 0;
+};
+void fields(auto& bytes, Twice& twice) { bytes(twice.id, twice.x, twice.x); }
+
+enum class Listing { complete, in_several_calls, with_omission, through_a_copy, without_last };
+
+/// If `last` were missing, its bytes would be padding.
+template <Listing listing>
+class Payment {
+ public:
+    friend void fields(auto& bytes, Payment& payment) {
+        if constexpr (listing == Listing::complete)
+            return bytes(payment.id_, payment.first_, payment.last_);
+        bytes(payment.id_);
+        bytes(payment.first_);
+        if constexpr (listing == Listing::in_several_calls) bytes(payment.last_);
+        if constexpr (listing == Listing::with_omission) bytes.omit(payment.last_);
+        if constexpr (listing == Listing::through_a_copy) {
+            std::int32_t copy = payment.last_;
+            bytes(copy);
+            payment.last_ = copy;
+        }
+    }
+
+ private:
+    std::int64_t id_ = 1;
+    std::int32_t first_ = 2, last_ = 3;
+};
+
+/// It has padding, a virtual function and an empty member.
+class Padded {
+ public:
+    virtual ~Padded() = default;
+    virtual int kind() const { return 0; }
+    friend void fields(auto& bytes, Padded& padded) {
+        bytes(padded.flag_, padded.tag_, padded.text_, padded.letter_);
+    }
+
+ private:
+    bool flag_ = false;
+    Tag tag_;
+    std::string text_;
+    char letter_ = 0;
+};
+struct SameAsBase : Padded {};
+struct WithListedBase : Padded {
+    char more = 'm';
+    friend void fields(auto& bytes, WithListedBase& value) {
+        bytes(static_cast<Padded&>(value), value.more);
+    }
+};
+struct WithInheritedFields : Padded {
+    std::string more;
+};
+
+struct Forwarded {
+    char letter = 0;
+};
+void fields(auto& bytes,
+            auto&& value) requires std::is_same_v<std::decay_t<decltype(value)>, Forwarded> {
+    bytes(value.letter);
+}
+
+/// Whether encoding an X aborts the program.
+template <class X>
+bool is_refused() {
+    const pid_t child = fork();
+    REQUIRE(child >= 0);
+    if (child == 0) {
+        std::signal(SIGABRT, [](int) { _exit(3); });
+        encode(X{});
+        _exit(0);
+    }
+    int status = 0;
+    REQUIRE(waitpid(child, &status, 0) == child);
+    return WEXITSTATUS(status) == 3;
+}
+
 }  // namespace
 
 TEST_CASE("an omitted member takes no bytes, and is decoded as its default") {
@@ -65,17 +145,25 @@ TEST_CASE("a fields() for the Writer alone is not checked") {
     CHECK(encode(Envelope<void*>{}).empty());
 }
 
-TEST_CASE("a fields() that lists nothing ends the program before it loses a member") {
-    const pid_t child = fork();
-    REQUIRE(child >= 0);
-    if (child == 0) {
-        std::signal(SIGABRT, [](int) { _exit(3); });
-        encode(Forgotten{5});
-        _exit(0);
-    }
-    int status = 0;
-    REQUIRE(waitpid(child, &status, 0) == child);
-    CHECK(WEXITSTATUS(status) == 3);
+TEST_CASE("a fields() that would lose a member ends the program") {
+    CHECK(is_refused<Forgotten>());
+    CHECK(is_refused<Twice>());
+    CHECK(is_refused<Payment<Listing::without_last>>());
+    CHECK(is_refused<WithInheritedFields>());
+}
+
+TEST_CASE("a class may list its members in any way that covers them") {
+    const std::string all = encode(Payment<Listing::complete>());
+    CHECK(encode(Payment<Listing::in_several_calls>()) == all);
+    CHECK(encode(Payment<Listing::through_a_copy>()) == all);
+    CHECK(encode(Payment<Listing::with_omission>()) == all.substr(0, 12));
+    CHECK(encode(SameAsBase()) == encode(Padded()));
+    CHECK(decode<SameAsBase>(encode(Padded())));
+    CHECK(encode(WithListedBase()) == encode(Padded()) + 'm');
+}
+
+TEST_CASE("a forwarding reference is not a copy") {
+    CHECK(decode<Forwarded>("a").value().letter == 'a');
 }
 
 TEST_CASE("a length has 64 bits") {

@@ -3,6 +3,7 @@
 #include "examples/addons/little_raft_exactly_once.hpp"
 
 struct Add {
+    Add() {}
     int amount = 0;
 #ifdef FIXED
     int get_raft_identity() const { return amount; }

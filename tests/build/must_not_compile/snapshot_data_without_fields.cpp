@@ -1,8 +1,9 @@
-// expect: this type cannot be encoded; write void fields
+// expect: this type cannot be encoded, .* write void fields
 // A FileStorage must not skip a snapshot that it cannot encode.
 #include "examples/addons/little_raft_file_storage.hpp"
 
 struct State {
+    State() {}
     int value = 0;
 };
 #ifdef FIXED

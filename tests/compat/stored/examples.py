@@ -22,6 +22,15 @@ def auction_without_own_snapshot(program):
     auction(program, "fixed")
 
 
+def tutorial(program):
+    """The first start replaces the snapshots, and the second reads the new ones. The retried bid is too low by now."""
+    stored = expected()
+    bids = [f"{item} {amount}" for item, amount in stored["highest"].items()]
+    for snapshots in ("unmarked", "marked"):
+        said = finish(*program, *stored["retry"]).splitlines()
+        expect("the snapshots, the retry and the bids", said, [snapshots] * 3 + ["accepted"] + bids * 3)
+
+
 def book(program):
     """Another replica's id is refused, and so are types that would misread the log or the snapshot."""
     for name, stored in expected().items():
