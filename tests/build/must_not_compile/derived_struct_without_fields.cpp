@@ -2,15 +2,18 @@
 // Reflection cannot open a struct that adds members to those of its base.
 #include "examples/addons/little_raft_encoding.hpp"
 
-struct Base {
+struct Request {
     int id = 0;
 };
-struct Order : Base {
+struct Order : Request {
     int amount = 0;
+    int socket = -1;
 };
 
 #ifdef FIXED
-void fields(auto& bytes, Order& order) { bytes(static_cast<Base&>(order), order.amount); }
+void fields(auto& bytes, Order& order) {
+    bytes(static_cast<Request&>(order), order.amount, bytes.omit(order.socket));
+}
 #endif
 
 std::string use(const Order& order) { return little_raft::encode(order); }
