@@ -105,7 +105,8 @@ struct Node {
     }
 
     void run() {
-        little_raft::Replica replica{counter.id, {{1}, {2}, {3}}, *this, counter, timing};
+        little_raft::Replica replica{counter.id, {{1}, {2}, {3}},         *this,
+                                     counter,    little_raft::no_storage, timing};
         replica.start(notifier);
         counter.tell("stopped");
         for (int i = 0; i < 3; ++i) nodes[i].notifier.notify();  // Perhaps they can halt, too.

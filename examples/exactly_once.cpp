@@ -60,7 +60,8 @@ struct Node {
     Machine machine = {};
     std::vector<Message> inbox = {};
     bool leads = false, dead = false;
-    little_raft::Replica<Node, Machine> replica{id, {{1}, {2}, {3}}, *this, machine};
+    little_raft::Replica<Node, Machine> replica{
+        id, {{1}, {2}, {3}}, *this, machine, little_raft::no_storage};
 };
 
 template <class Machine>

@@ -34,6 +34,7 @@ using v0::MembershipState;
 using v0::Message;
 using v0::MessageOf;
 using v0::never;
+using v0::no_storage;
 using v0::Noop;
 using v0::Options;
 using v0::Progress;

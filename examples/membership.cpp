@@ -40,7 +40,8 @@ struct Host {
     std::vector<Message> inbox = {};
     bool leads = false;
     Nothing machine = {};
-    little_raft::Replica<Host, Nothing> replica{id, first_members, *this, machine};
+    little_raft::Replica<Host, Nothing> replica{id, first_members, *this, machine,
+                                                little_raft::no_storage};
 };
 
 int main() {

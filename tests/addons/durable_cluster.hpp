@@ -80,7 +80,8 @@ class Cluster {
         const lr::Options<Machine> options{.snapshot_delta = 5,
                                            .snapshot_trailing = 1,
                                            .snapshot_chunk_bytes = 100,
-                                           .incarnation = starts_};
+                                           .incarnation = starts_,
+                                           .snapshot_growth_percent = 0};
         host.replica.emplace(lr::ReplicaId{i + 1}, i < 3 ? members_from(1) : members_from(0, 0),
                              host.link, *host.machine, host.storage.emplace(host.disk), options);
     }

@@ -47,11 +47,8 @@ using Current = Sessions<Counter<int>>;
 using Incompatible = Sessions<Counter<NoAnswer>>;
 
 /// A wrapper that does not forward get_raft_fault.
-struct HidesFault : private Incompatible {
-    using Incompatible::apply_transition, Incompatible::register_transition_state;
-    using Incompatible::create_snapshot, Incompatible::set_snapshot;
-    using Incompatible::get_pending_transitions, Incompatible::machine;
-    using Incompatible::Transition, Incompatible::SnapshotData;
+struct HidesFault : Incompatible {
+    std::optional<std::string_view> get_raft_fault() const { return std::nullopt; }
 };
 
 template <class Machine>
@@ -71,7 +68,9 @@ struct Host {
     Files storage;
     Machine machine;
     Replica<Host, Machine, Files> replica{
-        {1}, {}, *this, machine, storage, {.snapshot_delta = 1, .snapshot_trailing = 0}};
+        {1},     {},
+        *this,   machine,
+        storage, {.snapshot_delta = 1, .snapshot_trailing = 0, .snapshot_growth_percent = 0}};
 };
 
 const Request first_request{{1}, 1, 1, Add{1}};

@@ -845,6 +845,7 @@ TEST_CASE("sessions outlive the process, by the snapshot and by the log behind i
         Saved machine(file);
         lr::Options<Saved> options;
         options.snapshot_delta = 3;
+        options.snapshot_growth_percent = 0;
         options.snapshot_trailing = 0;
         lr::Replica<Alone, Saved, LogOnDisk> replica{{1}, {}, network, machine, disk, options};
         lr::Time now{};

@@ -156,8 +156,8 @@ class Cluster {
         for (std::size_t i = 0; i < size; ++i) {
             networks_[i].inboxes = &inboxes_;
             networks_[i].self = i;
-            replicas_.push_back(
-                std::make_unique<Replica>(ids[i], ids, networks_[i], machines_[i], options));
+            replicas_.push_back(std::make_unique<Replica>(ids[i], ids, networks_[i], machines_[i],
+                                                          little_raft::no_storage, options));
         }
         while (!networks_[leader_].leads) {
             now_ += 1ms;

@@ -41,6 +41,7 @@ OPTIONS_FIELDS = [
     "heartbeat_timeout", "election_timeout_range", "snapshot_delta", "snapshot_trailing", "snapshot_chunk_bytes",
     "append_bytes_max", "inflight_messages_max", "inflight_bytes_max", "uncommitted_entries_max", "uncommitted_bytes_max",
     "lease_reads", "seed", "incarnation", "log_bytes_max", "snapshot_growth_percent", "incremental_snapshots",
+    "transition_bytes_max",
 ]  # fmt: skip
 
 # The ways in which the header names a member of a user's type.

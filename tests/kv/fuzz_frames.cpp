@@ -78,7 +78,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     Network network;
     Machine machine;
     const std::vector<little_raft::Member> members{{{1}, "a:1@2"}, {{2}, "b:1@2"}, {{3}, "c:1@2"}};
-    little_raft::Replica replica{ReplicaId{1}, members, network, machine, {.snapshot_delta = 4}};
+    little_raft::Replica replica{ReplicaId{1},
+                                 members,
+                                 network,
+                                 machine,
+                                 little_raft::no_storage,
+                                 {.snapshot_delta = 4, .snapshot_growth_percent = 0}};
     little_raft::Time now{};
     std::string_view rest(reinterpret_cast<const char*>(data), size);
     while (rest.size() >= 2) {

@@ -261,7 +261,7 @@ struct PlainWire {
 TEST_CASE("a machine without snapshots never takes a part of one") {
     PlainWire wire;
     Plain machine;
-    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}, ReplicaId{3}}, wire, machine};
+    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}, ReplicaId{3}}, wire, machine, lr::no_storage};
     lr::Time deadline = replica.poll(lr::Time{});
     wire.inbox.push_back({{2}, {1}, {7}, PlainInstall{{Term{3}, Index{5}}, 0, {}, true}});
     wire.inbox.push_back({{2}, {1}, {7}, PlainInstall{}});
@@ -862,6 +862,7 @@ TEST_CASE("a limit of 0 is a fault whose text names the field") {
         {"inflight_messages_max", [](Options& o) { o.inflight_messages_max = 0; }},
         {"inflight_bytes_max", [](Options& o) { o.inflight_bytes_max = 0; }},
         {"uncommitted_entries_max", [](Options& o) { o.uncommitted_entries_max = 0; }},
+        {"transition_bytes_max", [](Options& o) { o.transition_bytes_max = 0; }},
     });
 }
 
@@ -879,6 +880,7 @@ TEST_CASE("the widest options are no fault") {
         node.options.inflight_bytes_max = value;
         node.options.uncommitted_entries_max = value;
         node.options.uncommitted_bytes_max = value;
+        node.options.transition_bytes_max = value;
         node.options.seed = value;
         node.elect();
         CHECK_FALSE(node.status().fault);

@@ -122,7 +122,7 @@ struct TracedNode {
         disk.written = disk.durable = std::move(stored);
         machine.saved = std::move(saved);
         replica = std::make_unique<lr::Replica<TracedWire, TracedMachine, TracedDisk>>(
-            ReplicaId{1}, peers, wire, machine, disk, options);
+            ReplicaId{1}, peers, wire, machine, disk, with_exact_delta(options));
     }
     TracedNode(const TracedNode&) = delete;
 
@@ -809,11 +809,9 @@ TEST_CASE("term and vote are taken up") {
 TEST_CASE("a replica without a Storage does its work from memory") {
     Wire wire;
     Machine machine;
-    lr::Replica replica{ReplicaId{1},
-                        {ReplicaId{2}, ReplicaId{3}},
-                        wire,
-                        machine,
-                        Options{.snapshot_delta = 2, .snapshot_trailing = 0}};
+    lr::Replica replica{ReplicaId{1},   {ReplicaId{2}, ReplicaId{3}},
+                        wire,           machine,
+                        lr::no_storage, Options{.snapshot_delta = 2, .snapshot_trailing = 0}};
     lr::Time now{};
     replica.poll(now);
     replica.poll(now += 2s);
@@ -832,7 +830,8 @@ TEST_CASE("a replica without a Storage does its work from memory") {
 
     // It begins anew where its machine's snapshot is.
     Wire wire_again;
-    lr::Replica again{ReplicaId{4}, {ReplicaId{2}, ReplicaId{3}}, wire_again, machine};
+    lr::Replica again{
+        ReplicaId{4}, {ReplicaId{2}, ReplicaId{3}}, wire_again, machine, lr::no_storage};
     CHECK_FALSE(again.status().fault);
     CHECK(again.status().last_applied == Index{3});
     CHECK(machine.applied == std::vector<std::uint64_t>{1, 2});

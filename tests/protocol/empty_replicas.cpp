@@ -32,6 +32,30 @@ TEST_CASE("a founder campaigns as soon as all voters would vote for it") {
     CHECK(after_pre_vote(node, 3) == Role::candidate);
 }
 
+TEST_CASE("a founder remembers the voters that it has heard as new") {
+    Founder node;
+    SUBCASE("by a PreVote in an earlier round") { after_pre_vote(node, 3); }
+    SUBCASE("by its request") { node.poll({node.from(3, 0, lr::RequestVote{true, {}})}); }
+    node.time_out();
+    CHECK(after_pre_vote(node, 2) == Role::candidate);
+}
+
+TEST_CASE("a founder that has heard all voters still needs a majority in one round") {
+    Founder node;
+    node.poll(
+        {node.from(2, 0, lr::RequestVote{true, {}}), node.from(3, 0, lr::RequestVote{true, {}})});
+    node.time_out();
+    CHECK(node.status().role == Role::pre_candidate);
+}
+
+TEST_CASE("a response of a later term makes a founder forget who was new") {
+    Founder node;
+    CHECK(after_pre_vote(node, 3) == Role::pre_candidate);
+    node.time_out();
+    node.poll({node.from(3, 5, lr::RequestVoteResponse{})});
+    CHECK(after_pre_vote(node, 2) == Role::pre_candidate);
+}
+
 TEST_CASE("a founder with a mere majority waits for three election timeouts") {
     Founder node;
     CHECK(after_pre_vote(node, 2) == Role::pre_candidate);

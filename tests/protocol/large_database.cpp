@@ -83,6 +83,7 @@ struct Host {
                                          {{1}, {2}, {3}},
                                          mail,
                                          database,
+                                         no_storage,
                                          {.snapshot_delta = UINT64_MAX,
                                           .snapshot_chunk_bytes = 2 << 20,
                                           .incremental_snapshots = true}};

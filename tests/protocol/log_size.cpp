@@ -70,7 +70,7 @@ struct Leader {
     std::uint64_t last_id = 0;
 
     explicit Leader(const lr::Options<Store>& options)
-        : replica(ReplicaId{1}, {{2}, {3}}, wire, store, options) {
+        : replica(ReplicaId{1}, {{2}, {3}}, wire, store, lr::no_storage, options) {
         replica.poll(now);
         pass(std::chrono::seconds(2));
         answer(2, lr::RequestVoteResponse{true, true}, 0);
@@ -153,6 +153,23 @@ TEST_CASE("snapshot_delta waits until the log has grown in proportion to the sta
         for (int i = 0; i < 300; ++i) leader.write(1'000 - sizeof(lr::Entry<Blob>));
         CHECK(leader.store.snapshots == row.snapshots);
     }
+}
+
+TEST_CASE("by default, the bytes of snapshots stay in proportion to the writes") {
+    // The scale is a hundredth: 3,000 writes here stand for 300,000.
+    Leader leader({.snapshot_delta = 100, .snapshot_trailing = 0});
+    std::uint64_t saved = 0;
+    const auto saved_after = [&](std::uint64_t writes) {
+        while (leader.last_id < writes) {
+            const int before = leader.store.snapshots;
+            leader.store.state_bytes += 100;
+            leader.write(100);
+            if (leader.store.snapshots > before) saved += leader.store.state_bytes;
+        }
+        return saved;
+    };
+    const std::uint64_t at_first = saved_after(3'000);
+    CHECK(saved_after(30'000) <= 30 * at_first);
 }
 
 TEST_CASE("with incremental snapshots, the log keeps to its limit however large the state is") {
@@ -249,7 +266,7 @@ TEST_CASE("polls free a long compacted log without waiting for the next snapshot
     constexpr std::uint64_t length = 6000;
     Store store;
     Wire wire;
-    lr::Replica<Wire, Store> replica(ReplicaId{1}, {}, wire, store,
+    lr::Replica<Wire, Store> replica(ReplicaId{1}, {}, wire, store, lr::no_storage,
                                      {.snapshot_delta = length, .snapshot_trailing = 0});
     const auto payload = std::make_shared<int>();
     for (int poll = 0; poll < 100; ++poll) {

@@ -55,7 +55,7 @@ TEST_CASE("the arguments of the template are deduced") {
     Machine machine;
     Network network;
     minimal::Disk disk;
-    Replica plain({1}, {}, network, machine);
+    Replica plain({1}, {}, network, machine, no_storage);
     Replica durable({1}, {{1}}, network, machine, disk, {.snapshot_delta = 5});
     static_assert(std::is_same_v<decltype(plain), Plain>);
     static_assert(std::is_same_v<decltype(durable), Replica<Network, Machine, minimal::Disk>>);
@@ -80,7 +80,7 @@ struct Derived : Plain, ReplicaCore, Core {
 TEST_CASE("a derived class keeps the names of its program") {
     Machine machine;
     Network network;
-    Derived derived({1}, {}, network, machine);
+    Derived derived({1}, {}, network, machine, no_storage);
     CHECK(derived.sum() == 6);
     CHECK(size_in_chunks(derived) == 3);  // Lookup must not find detail::size_in_chunks.
     CHECK(role_after_timeouts(derived) == Role::leader);
@@ -88,7 +88,7 @@ TEST_CASE("a derived class keeps the names of its program") {
 
 struct OwningCluster : Network {
     Machine machine;
-    Replica<OwningCluster, Machine> replica{{1}, {}, *this, machine};
+    Replica<OwningCluster, Machine> replica{{1}, {}, *this, machine, no_storage};
 
     // This member follows the replica, and must still be detected.
     void register_raft_event(const RaftEvent&) { ++events; }
@@ -107,7 +107,8 @@ struct OwningMachine : Machine {
 
     int begun = 0;
     Network network;
-    Replica<Network, OwningMachine> replica{{1}, {}, network, *this, {.snapshot_delta = 1}};
+    Replica<Network, OwningMachine> replica{{1},   {},         network,
+                                            *this, no_storage, {.snapshot_delta = 1}};
 };
 
 TEST_CASE("a replica is a member of its machine, and waits for a background snapshot") {

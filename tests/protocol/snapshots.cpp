@@ -964,8 +964,8 @@ std::vector<std::size_t> transfer(int late = 0) {
     MachineOf<Data> machines[2];
     WireOf<Data> wires[2];
     const std::vector<ReplicaId> members{{1}, {2}, {3}};
-    lr::Replica leader{ReplicaId{1}, members, wires[0], machines[0], options};
-    lr::Replica follower{ReplicaId{2}, members, wires[1], machines[1], options};
+    lr::Replica leader{ReplicaId{1}, members, wires[0], machines[0], lr::no_storage, options};
+    lr::Replica follower{ReplicaId{2}, members, wires[1], machines[1], lr::no_storage, options};
     lr::Time now{};
     leader.poll(now);
     follower.poll(now);

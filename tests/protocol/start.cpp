@@ -119,7 +119,8 @@ TEST_CASE("a notification wakes start, which takes in what there is and waits ag
     Alone cluster;
     Shared machine;
     lr::Notifier notifier;
-    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}, ReplicaId{3}}, cluster, machine, slow()};
+    lr::Replica replica{
+        ReplicaId{1}, {ReplicaId{2}, ReplicaId{3}}, cluster, machine, lr::no_storage, slow()};
     std::thread thread([&] { replica.start(notifier); });
     REQUIRE(eventually([&] { return machine.polls >= 1; }));
     for (std::uint64_t id = 1; id <= 20; ++id) {
@@ -141,7 +142,7 @@ TEST_CASE("start ends when the cluster halts, without another wait") {
     Alone cluster;
     Shared machine;
     cluster.halted = true;
-    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}}, cluster, machine, slow()};
+    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}}, cluster, machine, lr::no_storage, slow()};
     replica.start(notifier);
     CHECK(notifier.waits == 0);
     CHECK(machine.polls == 1);
@@ -159,7 +160,7 @@ TEST_CASE("start waits until just the moment that poll asked for, with any notif
     Alone cluster;
     Shared machine;
     Recorder recorder{cluster};
-    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}}, cluster, machine, slow()};
+    lr::Replica replica{ReplicaId{1}, {ReplicaId{2}}, cluster, machine, lr::no_storage, slow()};
     lr::Time before = lr::Clock::now();
     replica.start(recorder);
     lr::Time after = lr::Clock::now();
@@ -176,7 +177,8 @@ TEST_CASE("start returns at once when a fault has stopped the replica before") {
     WaitCounter notifier;
     Alone cluster;
     Shared machine;
-    lr::Replica replica{ReplicaId{1}, {}, cluster, machine, {.heartbeat_timeout = 0ms}};
+    lr::Replica replica{
+        ReplicaId{1}, {}, cluster, machine, lr::no_storage, {.heartbeat_timeout = 0ms}};
     replica.start(notifier);
     CHECK(replica.status().fault.has_value());
     CHECK(notifier.waits == 0);
@@ -224,7 +226,7 @@ TEST_CASE("many threads hand in transitions, each of which ends in one final sta
     Alone cluster;
     Shared machine;
     lr::Notifier notifier;
-    lr::Replica replica{ReplicaId{1}, {}, cluster, machine, quick()};
+    lr::Replica replica{ReplicaId{1}, {}, cluster, machine, lr::no_storage, quick()};
     std::thread thread([&] { replica.start(notifier); });
     REQUIRE(eventually([&] { return cluster.leads.load(); }));
     std::vector<std::thread> clients;
@@ -297,8 +299,8 @@ TEST_CASE("three replicas in three threads apply the same transitions in the sam
     std::vector<std::thread> threads;
     for (std::size_t i = 0; i < 3; ++i) {
         ports.push_back(std::make_unique<Port>(post, i));
-        replicas.push_back(
-            std::make_unique<PostReplica>(members[i], members, *ports[i], machines[i], options));
+        replicas.push_back(std::make_unique<PostReplica>(members[i], members, *ports[i],
+                                                         machines[i], lr::no_storage, options));
     }
     replicas[0]->campaign();
     for (std::size_t i = 0; i < 3; ++i) {

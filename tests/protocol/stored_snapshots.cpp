@@ -43,11 +43,10 @@ struct SavingDisk : Disk {
 };
 
 /// It has no get_snapshot, and cannot read a snapshot of the wrong length.
-struct BareMachine : private Machine {
-    using Machine::applied, Machine::pending, Machine::saved;
-    using Machine::apply_transition, Machine::create_snapshot;
-    using Machine::get_pending_transitions, Machine::register_transition_state;
-    using Machine::SnapshotData, Machine::Transition;
+struct BareMachine : Machine {
+    /// Hides the member of the base.
+    template <class = void>
+    void get_snapshot() requires false;
 
     void set_snapshot(const Snapshot& snapshot) {
         if (snapshot.data.size() % 8 != 0) fault = "the snapshot is unreadable";
@@ -233,6 +232,43 @@ TEST_CASE("after a machine's fault, a replica without a storage answers no furth
     node.wire.inbox = {install(node, {{{1}, {9}}, "odd"})};
     CHECK(commit_two(node, 0) == lr::never);
     CHECK(node.sent().empty());
+}
+
+/// Accepts only the voters 1, 2 and 3, and may say why it fails.
+struct VotersDisk : SavingDisk {
+    bool claim_for_replica(ReplicaId, const std::vector<ReplicaId>& voters) {
+        return voters == std::vector<ReplicaId>{{1}, {2}, {3}};
+    }
+    std::optional<std::string_view> get_raft_fault() const { return fault; }
+
+    std::optional<std::string_view> fault;
+};
+
+TEST_CASE("a storage is given the sorted voters, however the peers are listed") {
+    for (const Ids& peers : {Ids{1, 3}, Ids{3, 2, 1}, Ids{3, 1, 3, 2, 2}})
+        CHECK_FALSE(NodeOf<Machine, VotersDisk>(2, peers).status().fault);
+}
+
+TEST_CASE("a replica refuses the storage of other voters, and does not touch it") {
+    for (const Ids& peers : {Ids{}, Ids{2}, Ids{2, 4}, Ids{2, 3, 4}}) {
+        NodeOf<Machine, VotersDisk> node(1, peers);
+        CHECK(node.status().fault.value_or("").ends_with("other peers"));
+        CHECK(node.poll() == lr::never);
+        CHECK(node.disk.loads == 0);
+        CHECK(node.disk.calls.empty());
+    }
+}
+
+TEST_CASE("a storage's own explanation of a failure becomes the fault") {
+    NodeOf<Machine, VotersDisk> node;
+    node.disk.fault = "the disk is full";
+    SUBCASE("of a claim") { node.peers.clear(); }
+    SUBCASE("of a sync") {
+        CHECK_FALSE(node.status().fault);
+        node.disk.sync_fails = true;
+    }
+    commit_two(node, 0);
+    CHECK(node.status().fault == "the disk is full");
 }
 
 }  // namespace

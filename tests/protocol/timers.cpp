@@ -38,7 +38,7 @@ TEST_CASE("a replica without a Storage waits a whole timeout after it has voted"
     Wire wire;
     Machine machine;
     const Options options;
-    lr::Replica<Wire, Machine> replica({1}, {{2}, {3}}, wire, machine, options);
+    lr::Replica<Wire, Machine> replica({1}, {{2}, {3}}, wire, machine, lr::no_storage, options);
     const lr::Time voted = replica.poll({}) - 1ms;
     wire.inbox.push_back({{2}, {1}, {1}, lr::RequestVote{}});
     replica.poll(voted);

@@ -108,7 +108,7 @@ struct Journal : Machine {
 TEST_CASE("reports come in the log's order, all that are committed before the first is applied") {
     Wire wire;
     Journal machine;
-    lr::Replica replica{ReplicaId{1}, {}, wire, machine};
+    lr::Replica replica{ReplicaId{1}, {}, wire, machine, lr::no_storage};
     lr::Time now{};
     replica.poll(now);
     now += 2s;
@@ -261,7 +261,7 @@ struct LeadingOf {
     lr::Replica<WireOf<MachineOf<T>>, MachineOf<T>> replica;
 
     explicit LeadingOf(lr::Options<MachineOf<T>> options = {})
-        : replica(ReplicaId{1}, {{2}, {3}}, wire, machine, std::move(options)) {
+        : replica(ReplicaId{1}, {{2}, {3}}, wire, machine, lr::no_storage, std::move(options)) {
         replica.poll(now);
         replica.poll(now += 2s);
         wire.inbox.push_back({{3}, {1}, {0}, lr::RequestVoteResponse{true, true}});

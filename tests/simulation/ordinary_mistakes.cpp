@@ -72,6 +72,16 @@ struct DecodingWire : Wire {
     bool is_upgraded = false;
 };
 
+/// Remembers the voters of its first start.
+struct DiskWithVoters : Disk {
+    bool claim_for_replica(ReplicaId, const std::vector<ReplicaId>& given) {
+        if (voters.empty()) voters = given;
+        return voters == given;
+    }
+
+    std::vector<ReplicaId> voters;
+};
+
 /// Three or five replicas, whose messages take random times and overtake each other.
 template <class D>
 struct World : GroupOf<NodeOf<CarelessMachine, D, DecodingWire>> {
@@ -106,7 +116,7 @@ struct World : GroupOf<NodeOf<CarelessMachine, D, DecodingWire>> {
     }
 
     void restart(Replica& node) {
-        if constexpr (std::is_same_v<D, Disk>) {
+        if constexpr (std::is_base_of_v<Disk, D>) {
             node.restart();
         } else {
             node.replica.reset();
@@ -181,6 +191,83 @@ TEST_CASE("orderly restarts without a storage: no confirmed write is lost") {
         }
         world.check_nothing_is_lost();
     }
+}
+
+TEST_CASE("restarts with other peers: no confirmed write is lost") {
+    for (std::uint64_t seed = 1; seed <= 12; ++seed) {
+        CAPTURE(seed);
+        World<DiskWithVoters> world(seed);
+        for (int round = 0; round < 4; ++round) {
+            world.run(1s, true);
+            auto& node = world.any();
+            const std::vector<ReplicaId> peers = node.peers;
+            node.peers.resize(world.random.index(world.nodes.size() - 1));
+            world.restart(node);
+            world.run(3s, true);
+            node.peers = peers;
+            world.restart(node);
+        }
+        world.check_nothing_is_lost();
+    }
+}
+
+struct SizedCommand : Command {
+    std::uint64_t get_size() const { return payload; }
+};
+
+struct SizedMachine {
+    using Transition = SizedCommand;
+    void apply_transition(const SizedCommand&) {}
+    std::vector<SizedCommand> get_pending_transitions() { return std::exchange(pending, {}); }
+    void register_transition_state(std::uint64_t, lr::TransitionState state) { last = state; }
+
+    std::vector<SizedCommand> pending;
+    lr::TransitionState last = {};
+};
+
+/// Drops messages above 64 MiB, as the node's Transport does by default.
+struct NarrowWire {
+    using Message = lr::MessageOf<SizedMachine>;
+    void send_message(ReplicaId, Message message) {
+        std::uint64_t bytes = 0;
+        if (const auto* append = std::get_if<lr::AppendEntries<SizedCommand>>(&message.body))
+            for (const auto& entry : append->entries) bytes += lr::bytes_of(entry);
+        if (bytes <= 64 << 20) sent.push_back(std::move(message));
+    }
+    std::vector<Message> receive_messages() { return std::exchange(inbox, {}); }
+    bool halt() const { return false; }
+    void register_leader(std::optional<ReplicaId>) {}
+
+    std::vector<Message> inbox, sent;
+};
+
+TEST_CASE("writes of any size: each is applied or refused at once") {
+    Random random(1);
+    GroupOf<NodeOf<SizedMachine, lr::Volatile, NarrowWire>> group(3);
+    REQUIRE(group.elect(1));
+    for (std::uint64_t id = 1; id <= 100; ++id) {
+        const std::uint64_t size = random.below(100 << 20);
+        group[1].machine.pending = {{{id, size}}};
+        REQUIRE(group.advance(100ms));
+        using enum lr::TransitionState;
+        REQUIRE(group[1].machine.last == (size > 32 << 20 ? abandoned_malformed : applied));
+    }
+}
+
+TEST_CASE("founders on a lossy network: nine of ten clusters have a leader within two seconds") {
+    int in_time = 0;
+    for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+        Random random(seed);
+        GroupOf<Node> group(3, {.election_timeout_range = {750ms, 950ms}, .seed = seed});
+        for (lr::Time now; now < lr::Time(2s) && group.leader() == 0; now += 5ms)
+            for (Node& node : group.nodes) {
+                node.advance(5ms);
+                for (Message& message : node.sent())
+                    if (!random.one_in(4)) group[message.to.value].wire.inbox.push_back(message);
+            }
+        if (group.leader() != 0) ++in_time;
+    }
+    CHECK(in_time >= 180);
 }
 
 TEST_CASE("an entry that a majority cannot decode: writes resume") {

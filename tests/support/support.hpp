@@ -149,6 +149,16 @@ struct DiskOf {
 
 using Disk = DiskOf<lr::Noop>;
 
+/// A test that lowers snapshot_delta wants a snapshot that often, however large its state grows.
+template <class M>
+lr::Options<M> with_exact_delta(lr::Options<M> options) {
+    const lr::Options<M> usual;
+    if (options.snapshot_delta < usual.snapshot_delta &&
+        options.snapshot_growth_percent == usual.snapshot_growth_percent)
+        options.snapshot_growth_percent = 0;
+    return options;
+}
+
 /// One replica under test, with its peers played by the test, of these types of the user's.
 template <class M, class D = Disk, class W = Wire, class P = ReplicaId>
 struct NodeOf {
@@ -174,7 +184,8 @@ struct NodeOf {
     /// Lets the test set `disk` and `machine` before the replica loads them.
     Replica& boot() {
         if (!replica) {
-            replica = std::make_unique<Replica>(id, peers, wire, machine, disk, options);
+            replica = std::make_unique<Replica>(id, peers, wire, machine, disk,
+                                                with_exact_delta(options));
         }
         return *replica;
     }

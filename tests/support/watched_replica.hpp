@@ -78,7 +78,9 @@ class WatchedReplica {
     std::size_t polls = 0;
 
     WatchedReplica(ReplicaId own_id, const lr::Options<M>& chosen, History& history)
-        : id(own_id), options(chosen), history_(history) {}
+        : id(own_id), options(chosen), history_(history) {
+        options.snapshot_growth_percent = 0;  // The checks below rely on snapshot_delta alone.
+    }
 
     const lr::Status& status() const { return replica->status(); }
     bool is_running() const { return replica && !status().fault; }

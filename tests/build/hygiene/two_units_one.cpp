@@ -9,7 +9,7 @@ int poll_other();
 int poll_one() {
     minimal::Machine machine;
     minimal::Network<minimal::Machine> network;
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     return replica.poll(little_raft::Time{}) > little_raft::Time{} ? 0 : 1;
 }
 

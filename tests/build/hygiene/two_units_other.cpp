@@ -35,7 +35,7 @@ int poll_other();
 int poll_other() {
     minimal::Machine machine;
     minimal::Network<minimal::Machine> network;
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     little_raft::Notifier notifier;
     notifier.notify();
     replica.start(notifier);

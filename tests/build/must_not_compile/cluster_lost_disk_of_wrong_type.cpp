@@ -11,6 +11,6 @@ struct Network : minimal::Network<minimal::Machine> {
 };
 
 void use(minimal::Machine& machine, Network& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     replica.poll({});
 }

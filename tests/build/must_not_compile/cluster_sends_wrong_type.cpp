@@ -15,5 +15,5 @@ struct Network {
 };
 
 void use(minimal::Machine& machine, Network& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

@@ -16,6 +16,6 @@ struct Network {
 };
 
 void use(minimal::Machine& machine, Network& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     replica.poll({});
 }

@@ -10,7 +10,7 @@ struct Counter {
 using Machine = little_raft::ExactlyOnceMachine<Counter>;
 
 void use(Machine& machine, minimal::Network<Machine>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 #ifdef FIXED
     machine.start(replica);
 #else

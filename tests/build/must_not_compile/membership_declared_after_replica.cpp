@@ -7,12 +7,12 @@ using namespace little_raft;
 struct Server : minimal::Network<minimal::Machine, Membership> {
     minimal::Machine machine;
 #ifndef FIXED
-    Replica<Server, minimal::Machine> replica{{1}, {}, *this, machine};
+    Replica<Server, minimal::Machine> replica{{1}, {}, *this, machine, no_storage};
 #endif
     std::optional<Membership> get_pending_membership();
     void register_membership(const Membership&, MembershipState);
 #ifdef FIXED
-    Replica<Server, minimal::Machine> replica{{1}, {}, *this, machine};
+    Replica<Server, minimal::Machine> replica{{1}, {}, *this, machine, no_storage};
 #endif
     std::optional<ReplicaId> get_pending_transfer();
 };

@@ -14,5 +14,5 @@ struct Network : minimal::Network<minimal::Machine, Config> {
 };
 
 void use(minimal::Machine& machine, Network& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

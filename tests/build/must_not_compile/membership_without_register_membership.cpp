@@ -10,5 +10,5 @@ struct Network : minimal::Network<minimal::Machine, little_raft::Membership> {
 };
 
 void use(minimal::Machine& machine, Network& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

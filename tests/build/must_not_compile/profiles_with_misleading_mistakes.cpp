@@ -64,5 +64,5 @@ static_assert(HasRaftCapability<RaftCapability::storage, minimal::Machine, minim
 
 // A Replica accepts what only the profiles report.
 void use(Syncing<std::string>& machine, minimal::Network<Syncing<std::string>>& network) {
-    Replica replica{{1}, {}, network, machine};
+    Replica replica{{1}, {}, network, machine, no_storage};
 }

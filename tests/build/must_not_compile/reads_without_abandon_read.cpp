@@ -12,5 +12,5 @@ struct Machine : minimal::Machine {
 };
 
 void use(Machine& machine, minimal::Network<Machine>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

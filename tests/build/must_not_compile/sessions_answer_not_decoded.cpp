@@ -13,5 +13,5 @@ struct Machine : minimal::SnapshotMachine {
 
 void use(little_raft::Sessions<Machine>& machine,
          minimal::Network<little_raft::Sessions<Machine>>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

@@ -14,5 +14,5 @@ struct Machine {
 
 void use(little_raft::Sessions<Machine>& machine,
          minimal::Network<little_raft::Sessions<Machine>>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
 }

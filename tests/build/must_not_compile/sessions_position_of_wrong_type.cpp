@@ -14,6 +14,6 @@ struct Positioned : minimal::Machine {
 using Machine = little_raft::Sessions<Positioned>;
 
 void use(Machine& machine, minimal::Network<Machine>& network) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     replica.poll({});
 }

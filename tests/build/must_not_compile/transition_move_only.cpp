@@ -21,7 +21,7 @@ struct Machine {
 };
 
 void use(Machine& machine, minimal::Network<Machine>& network, little_raft::Notifier& notifier) {
-    little_raft::Replica replica{{1}, {}, network, machine};
+    little_raft::Replica replica{{1}, {}, network, machine, little_raft::no_storage};
     replica.poll({});
     replica.start(notifier);
 }

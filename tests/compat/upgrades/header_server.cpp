@@ -114,6 +114,7 @@ class RaftServer final : public Server {
     static Options<RaftServer> options() {
         Options<RaftServer> options;
         options.snapshot_delta = 10;
+        options.snapshot_growth_percent = 0;
         options.snapshot_trailing = 0;
         options.snapshot_chunk_bytes = 50;
         options.append_bytes_max = 200;

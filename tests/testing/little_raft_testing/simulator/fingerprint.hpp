@@ -64,20 +64,21 @@
 //
 // These are constant during a search, or serve only diagnostics.
 //   ReplicaCore: cluster_ machine_ storage_ options_ in_start_ fault_reported_
+//     unknown_size_reported_
 //   Options: heartbeat_timeout election_timeout_range snapshot_delta snapshot_trailing
 //     snapshot_chunk_bytes append_bytes_max inflight_messages_max inflight_bytes_max
 //     uncommitted_entries_max uncommitted_bytes_max lease_reads seed incarnation log_bytes_max
-//     snapshot_growth_percent incremental_snapshots
+//     snapshot_growth_percent incremental_snapshots transition_bytes_max
 //   ElectionTimeoutRange: min max
 //   Status: id counters
 //   Counters: elections_started sent received dropped malformed snapshots_sent
 //   Leading: loss_watch
-//   LossWatch: losses_ found_
-//   Losses: id after count counted
+//   LossWatch: losses_
+//   Losses: id after offset began counted count is_reported
 //
 // These decide when a step happens or how large it is. The search has no clock: it fires the timers
 // itself, in every order.
-//   ReplicaCore: stamp_ health_ snapshot_policy_ founds_at_
+//   ReplicaCore: stamp_ health_ snapshot_policy_ founds_at_ founders_
 //   Progress: responded chunk_sent offset_max
 //   Bookkeeping: succeeded rejected read_since chunks longest_silence
 //   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read

@@ -138,6 +138,7 @@ Options<SimulatedMachine<S>> replica_options(const SimulationState<S>& s) {
     constexpr std::size_t entry_bytes = sizeof(typename SimulationState<S>::Entry);
     Options<SimulatedMachine<S>> options;
     options.snapshot_delta = configuration.snapshot_delta;
+    options.snapshot_growth_percent = 0;  // Snapshots must be frequent at any size of the state.
     options.snapshot_trailing = configuration.snapshot_trailing;
     options.snapshot_chunk_bytes = configuration.chunk_bytes;
     options.append_bytes_max = configuration.entries_per_message * entry_bytes;

@@ -18,10 +18,10 @@ void set_snapshot_every(Options<Machine>& raft, std::uint64_t entries, bool is_d
     constexpr std::uint64_t entries_per_trailing_entry = 10;
     raft.snapshot_delta = entries;
     raft.snapshot_trailing = entries / entries_per_trailing_entry;
-    if (!is_default) return;
     // A state is saved again only when the log has grown by this share of its size. So a byte of
     // log causes four bytes of snapshots at most, and the log adds little to the state's memory.
-    raft.snapshot_growth_percent = 25;
+    raft.snapshot_growth_percent = is_default ? 25 : 0;
+    if (!is_default) return;
     // A checkpoint interrupts the database, so it waits for log_bytes_max.
     if (raft.incremental_snapshots) raft.snapshot_delta = UINT64_MAX;
 }
