@@ -105,7 +105,7 @@ Check check_pending(Submit submit, ContractSettings settings = {}) {
         detail::Alone<Watched> network;
         Options<Watched> options;
         Replica<detail::Alone<Watched>, Watched> replica(ReplicaId{1}, {}, network, watched,
-                                                         options);
+                                                         no_storage, options);
         Time now{};
         for (int poll = 0; poll < 12; ++poll) {
             if (random.one_in(2)) give(settings.length / 4);
