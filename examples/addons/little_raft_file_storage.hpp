@@ -8,7 +8,7 @@
 //
 // The constructors throw std::runtime_error if the directory is in use or cannot be read, or if the
 // log is missing, damaged or of another type. load_raft_snapshot() does the same for the snapshot.
-// If a write fails later, sync() returns false, and the replica stops with a fault.
+// If a write fails later, sync() returns false, and the replica stops with the reason as its fault.
 //
 // The file `log` is a list of records, each with a checksum. A power loss may tear the end of the
 // file if it was not synced yet; such an end is cut off. Each record says how much of the file was
@@ -17,8 +17,9 @@
 // That record is not synced itself, so after a power loss they may have none until the next start.
 //
 // The other files hold one record each, and are replaced as a whole: `log.snapshot`, `log.owner`
-// with the replica's id, and `log.types` and `log.snapshot.types` with the layouts of the stored
-// types; see little_raft_layout.hpp. Releases before 0.8.0 neither wrote nor read them.
+// with the replica's id, `log.voters` with a fixed list of voters, and `log.types` and
+// `log.snapshot.types` with the layouts of the stored types; see little_raft_layout.hpp. Releases
+// before 0.8.0 neither wrote nor read them, and 0.8.0 ignores `log.voters`.
 //
 // It needs a POSIX system. Once the replica runs, only sync() waits for the disk (see
 // little_raft_syncs_beside.hpp). After a compact(), it writes the rest of the log anew.
@@ -38,6 +39,7 @@
 #include <mutex>
 #include <stdexcept>
 #include <system_error>
+#include <thread>
 
 #include "little_raft_encoding.hpp"
 #include "little_raft_layout.hpp"
@@ -54,53 +56,71 @@ class Directory {
     explicit Directory(std::filesystem::path path) : path_(std::move(path)) {
         std::filesystem::create_directories(path_);
         directory_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (directory_ < 0 || ::flock(directory_, LOCK_EX | LOCK_NB) != 0) fail("cannot lock ");
+        if (directory_ < 0) throw error_of("cannot open ");
+        if (::flock(directory_, LOCK_EX | LOCK_NB) != 0) {
+            const std::system_error error = error_of("cannot lock ");
+            ::close(directory_);
+            throw error;
+        }
         sync_parents();
+        reserve_descriptors();
     }
     Directory(const Directory&) = delete;
     ~Directory() {
         for (const auto& file : files_) ::close(file.second);
+        for (int spare : spares_) ::close(spare);
         ::close(directory_);
     }
 
     /// Returns no bytes if there is no such file.
     std::string read(const std::string& name) {
         std::lock_guard lock(mutex_);
-        if (::access((path_ / name).c_str(), F_OK) != 0 && errno == ENOENT) return {};
+        struct stat found = {};
+        if (::fstatat(directory_, name.c_str(), &found, 0) != 0 && errno == ENOENT) return {};
+        const int file = open(name);
+        if (file < 0) throw error_of("cannot open ", name);
         std::string bytes;
         char buffer[65536];
         for (ssize_t n = 1; n > 0; bytes.append(buffer, static_cast<std::size_t>(n))) {
-            n = ::pread(open(name), buffer, sizeof(buffer), static_cast<off_t>(bytes.size()));
-            if (n < 0) fail("cannot read " + name + " in ");
+            n = ::pread(file, buffer, sizeof(buffer), static_cast<off_t>(bytes.size()));
+            if (n < 0) throw error_of("cannot read ", name);
         }
         return bytes;
     }
     void append(const std::string& name, std::string_view bytes) {
-        std::lock_guard lock(mutex_);
-        while (works_ && !bytes.empty()) {
-            ssize_t n = ::write(open(name), bytes.data(), bytes.size());
-            works_ = n > 0;
-            if (works_) bytes.remove_prefix(static_cast<std::size_t>(n));
-        }
+        if (bytes.empty()) return;
+        change("cannot write ", name, [&](int file) {
+            while (!bytes.empty()) {
+                const ssize_t n = ::write(file, bytes.data(), bytes.size());
+                if (n <= 0) return false;
+                bytes.remove_prefix(static_cast<std::size_t>(n));
+            }
+            return true;
+        });
     }
     void truncate(const std::string& name, std::size_t size) {
-        std::lock_guard lock(mutex_);
-        works_ = works_ && ::ftruncate(open(name), static_cast<off_t>(size)) == 0;
+        change("cannot truncate ", name,
+               [&](int file) { return ::ftruncate(file, static_cast<off_t>(size)) == 0; });
     }
     void rename(const std::string& from, const std::string& to) {
         std::lock_guard lock(mutex_);
-        works_ = works_ && ::rename((path_ / from).c_str(), (path_ / to).c_str()) == 0;
-        for (const auto& name : {from, to}) {
-            if (auto file = files_.extract(name)) ::close(file.mapped());
-        }
+        if (!failure_ && ::renameat(directory_, from.c_str(), directory_, to.c_str()) != 0)
+            fail("cannot rename ", from);
+        close(from);
+        close(to);
     }
-    bool sync(const std::string& name) {
-        std::lock_guard lock(mutex_);
-        return works_ = works_ && make_durable(open(name));
-    }
+    bool sync(const std::string& name) { return change("cannot sync ", name, make_durable); }
     bool sync_directory() {
         std::lock_guard lock(mutex_);
-        return works_ = works_ && make_durable(directory_);
+        if (!failure_ && !make_durable(directory_)) fail("cannot sync ");
+        return !failure_;
+    }
+
+    /// Returns the first error of a write or a sync, with the file and the system's reason. The
+    /// text lasts as long as this object.
+    std::optional<std::string_view> first_failure() {
+        std::lock_guard lock(mutex_);
+        return failure_;
     }
 
  private:
@@ -118,36 +138,88 @@ class Directory {
     /// program has made none that it may not read, and none on another file system.
     void sync_parents() {
         struct stat inner = {}, around = {};
-        works_ = ::fstat(directory_, &inner) == 0;
-        for (auto path = path_ / ".."; works_ && ::stat(path.c_str(), &around) == 0; path /= "..") {
+        if (::fstat(directory_, &inner) != 0) fail("cannot inspect ");
+        for (auto path = path_ / ".."; !failure_ && ::stat(path.c_str(), &around) == 0;
+             path /= "..") {
             // The root directory is its own parent.
             if (around.st_dev != inner.st_dev || around.st_ino == inner.st_ino) return;
             inner = around;
             const int parent = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
             if (parent < 0) continue;
-            works_ = make_durable(parent);
+            if (!make_durable(parent)) fail("cannot sync the directories around ");
             ::close(parent);
         }
     }
 
-    /// Files stay open: one that is opened anew may not report an earlier error.
-    int open(const std::string& name) {
-        auto [file, is_new] = files_.try_emplace(name, -1);
-        if (is_new) {
-            int flags = O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC;
-            file->second = ::open((path_ / name).c_str(), flags, 0600);
-        }
-        return file->second;
-    }
-    [[noreturn]] void fail(const std::string& what) {
-        throw std::system_error(errno, std::generic_category(), what + path_.string());
+    /// Calls `work` with the file's descriptor, unless something has failed before.
+    bool change(const char* what, const std::string& name, auto work) {
+        std::lock_guard lock(mutex_);
+        if (failure_) return false;
+        if (const int file = open(name); file < 0)
+            fail("cannot open ", name);
+        else if (!work(file))
+            fail(what, name);
+        return !failure_;
     }
 
+    /// Files stay open: one that is opened anew may not report an earlier error. If the process has
+    /// no descriptor left, a spare makes room. Another thread may take that room first, so the
+    /// shortage also gets some time to pass.
+    int open(const std::string& name) {
+        if (const auto known = files_.find(name); known != files_.end()) return known->second;
+        for (int pauses = 0;;) {
+            const int flags = O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC;
+            const int file = ::openat(directory_, name.c_str(), flags, 0600);
+            if (file >= 0) return files_[name] = file;
+            if ((errno != EMFILE && errno != ENFILE) || pauses == pauses_max) return -1;
+            if (spares_.empty()) {
+                ++pauses;
+                std::this_thread::sleep_for(pause_for_descriptor);
+            } else {
+                ::close(spares_.back());
+                spares_.pop_back();
+            }
+        }
+    }
+
+    void close(const std::string& name) {
+        if (auto file = files_.extract(name)) ::close(file.mapped());
+        reserve_descriptors();
+    }
+
+    void reserve_descriptors() {
+        while (spares_.size() < spares_max) {
+            const int spare = ::fcntl(directory_, F_DUPFD_CLOEXEC, 0);
+            if (spare < 0) return;
+            spares_.push_back(spare);
+        }
+    }
+
+    /// Describes errno, for a file or else for the directory itself.
+    std::system_error error_of(const char* what, const std::string& name = {}) const {
+        const int code = errno;
+        return {code, std::generic_category(),
+                what + (name.empty() ? path_ : path_ / name).string()};
+    }
+
+    /// A draft of replace_file() is useless after a failure, and could keep the disk full.
+    void fail(const char* what, const std::string& name = {}) {
+        failure_ = error_of(what, name).what();
+        if (!name.ends_with(".new")) return;
+        ::unlinkat(directory_, name.c_str(), 0);
+        close(name);
+    }
+
+    static constexpr std::size_t spares_max = 2;
+    static constexpr std::chrono::milliseconds pause_for_descriptor{10};
+    static constexpr int pauses_max = 500;
+
     std::mutex mutex_;
-    std::filesystem::path path_;
+    std::filesystem::path path_;  // Only for messages, because the working directory may change.
     int directory_ = -1;
     std::map<std::string, int> files_;
-    bool works_ = true;
+    std::vector<int> spares_;  // Descriptors that are held only to be given up in a shortage.
+    std::optional<std::string> failure_;
 };
 
 /// Replaces a file durably: after a crash, the directory has the old file or the new one, complete.
@@ -223,12 +295,27 @@ class FileStorage {
     /// Safety: call it only on an operator's request, never because a log is missing. A replica
     /// that has lost its log would otherwise vote as if it had acknowledged nothing.
     static void create(Disk& disk) {
-        for (const char* name : {"log", "log.owner", "log.snapshot"})
+        for (const char* name : {"log", "log.owner", "log.voters", "log.snapshot"})
             if (!disk.read(name).empty())
                 throw std::runtime_error(
                     "cannot create a log: the directory already has the file " + std::string(name));
         if (!replace_file(disk, "log", to_record(Change{})))
-            throw std::runtime_error("cannot create a log: a write has failed");
+            throw write_error(disk, "cannot create a log");
+    }
+
+    /// Changes the fixed list of voters that the directory remembers. `peers` is the list that the
+    /// replica will be started with. Safety: call it only on an operator's request, while all
+    /// replicas are stopped, as the guide's membership.md describes.
+    static void replace_voters(Disk& disk, std::vector<ReplicaId> peers) {
+        if (disk.read("log").empty())
+            throw std::runtime_error("cannot replace the voters: the directory has no log");
+        const auto owner = file_storage_detail::read_value<ReplicaId>(disk, "log.owner");
+        if (!owner) return;  // Its first start adopts any list.
+        peers.push_back(*owner);
+        std::sort(peers.begin(), peers.end());
+        peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
+        if (!replace_file(disk, "log.voters", to_record(peers)))
+            throw write_error(disk, "cannot replace the voters");
     }
 
     explicit FileStorage(Disk& disk) : disk_(&disk) {
@@ -246,17 +333,38 @@ class FileStorage {
         if (damaged)
             throw std::runtime_error("the log is damaged at byte " + std::to_string(size_));
         owner_ = file_storage_detail::read_value<ReplicaId>(*disk_, "log.owner");
+        voters_ = file_storage_detail::read_value<std::vector<ReplicaId>>(*disk_, "log.voters");
         check_layout<T>("log", std::any_of(state_.entries.begin(), state_.entries.end(),
                                            [](const auto& e) { return e.command.index() == 1; }));
         // What is loaded must be durable, since the replica may promise it to others at once.
         disk_->truncate("log", size_);
-        if (!sync() || !disk_->sync_directory()) throw std::runtime_error("cannot sync the log");
+        if (!sync() || !disk_->sync_directory()) throw write_error(disk, "cannot sync the log");
     }
 
-    /// The first replica that uses the directory becomes its owner.
-    bool claim_for_replica(ReplicaId id) {
+    /// The first replica that uses the directory becomes its owner, and its voters must stay the
+    /// same. Only a cluster of one may gain voters; see Storage.
+    bool claim_for_replica(ReplicaId id, const std::vector<ReplicaId>& voters = {}) {
+        if (owner_.value_or(id) != id) {
+            refusal_ = "the storage belongs to another replica";
+            return false;
+        }
+        const bool has_new_voters = !voters.empty() && voters != voters_;
+        if (has_new_voters && owner_ && voters_ && voters_->size() > 1) {
+            refusal_ = "the log was written with the voters " + to_text(*voters_) +
+                       ", but the list of peers now gives " + to_text(voters) +
+                       ". Restore the list, or replace a replica with FileStorage::replace_voters";
+            return false;
+        }
+        // The voters come first, because they count only once there is an owner.
+        if (has_new_voters) replace("log.voters", to_record(voters_.emplace(voters)));
         if (!owner_) replace("log.owner", to_record(owner_.emplace(id)));
-        return owner_ == id;
+        return works_;
+    }
+
+    /// Says why claim_for_replica() or sync() has failed, if the reason is known.
+    std::optional<std::string_view> get_raft_fault() const {
+        if (refusal_) return *refusal_;
+        return works_ ? std::nullopt : first_failure_of(*disk_);
     }
 
     StoredState<T, Config> load() { return state_; }
@@ -309,6 +417,23 @@ class FileStorage {
 
     static std::string to_record(const auto& value, std::uint64_t synced = 0) {
         return file_storage_detail::seal(file_storage_detail::draft(value), synced);
+    }
+
+    static std::string to_text(const std::vector<ReplicaId>& ids) {
+        std::string text;
+        for (ReplicaId id : ids) text += (text.empty() ? "{" : ", ") + std::to_string(id.value);
+        return text + "}";
+    }
+
+    /// A Disk other than Directory need not know the reason.
+    static std::optional<std::string_view> first_failure_of([[maybe_unused]] Disk& disk) {
+        if constexpr (requires { disk.first_failure(); }) return disk.first_failure();
+        return std::nullopt;
+    }
+
+    static std::runtime_error write_error(Disk& disk, const std::string& what) {
+        const std::string_view why = first_failure_of(disk).value_or("a write has failed");
+        return std::runtime_error(what + ": " + std::string(why));
     }
 
     /// Applies the records up to the first unreadable one. The first record tells whether a 32-bit
@@ -390,6 +515,8 @@ class FileStorage {
     std::size_t size_ = 0;               // Of the file, and how much of it is synced.
     std::size_t synced_ = 0;
     std::optional<ReplicaId> owner_;
+    std::optional<std::vector<ReplicaId>> voters_;
+    std::optional<std::string> refusal_;   // Why claim_for_replica() has refused.
     std::optional<std::string> snapshot_;  // The draft that the next sync writes.
     bool needs_rewrite_ = false;           // The file gets no more records, but is replaced.
     bool is_marked_ = false;               // No change in the file could be taken for a torn one.
