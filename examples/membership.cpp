@@ -14,6 +14,19 @@ struct Nothing {  // the smallest state machine there is
     void register_transition_state(int, little_raft::TransitionState) {}
 };
 
+using Change = void (*)(std::vector<Member>&);
+
+void add_learners(std::vector<Member>& members) {
+    members.push_back({{2}, "host2:7000", true});
+    members.push_back({{3}, "host3:7000", true});
+}
+void promote_learners(std::vector<Member>& members) {
+    for (Member& member : members) member.learner = false;
+}
+void remove_first(std::vector<Member>& members) {
+    std::erase_if(members, [](const Member& member) { return member.id.value == 1; });
+}
+
 struct Host {
     using Message = little_raft::MessageOf<Nothing, Membership>;
     void send_message(little_raft::ReplicaId to, Message message) {
@@ -23,10 +36,16 @@ struct Host {
     void register_leader(std::optional<little_raft::ReplicaId> leader) { leads = leader == id; }
     bool halt() const { return false; }
 
-    std::optional<Membership> get_pending_membership() { return std::exchange(wanted, {}); }
+    std::optional<Membership> get_pending_membership() {
+        if (!change) return std::nullopt;
+        Membership wanted{members};  // as they are now, not as they were when it was requested
+        std::exchange(change, {})(wanted.members);
+        return wanted;
+    }
     void register_membership(const Membership& now, MembershipState state) {
-        // Replica 2 prints each membership that is applied and is not a joint membership.
-        if (state != MembershipState::applied || !now.outgoing.empty() || id.value != 2) return;
+        if (state != MembershipState::applied || !now.outgoing.empty()) return;
+        members = now.members;
+        if (id.value != 2) return;  // Only replica 2 prints.
         std::cout << "members:";
         for (const Member& member : now.members)
             std::cout << ' ' << member.id.value << (member.learner ? " (learner)" : "");
@@ -36,7 +55,8 @@ struct Host {
     little_raft::ReplicaId id;
     Host* hosts;
     std::vector<Member> first_members = {};  // empty: it waits until it is added
-    std::optional<Membership> wanted = {};
+    std::vector<Member> members = {};
+    Change change = {};
     std::vector<Message> inbox = {};
     bool leads = false;
     Nothing machine = {};
@@ -45,16 +65,12 @@ struct Host {
 };
 
 int main() {
-    const Member one{{1}, "host1:7000"}, two{{2}, "host2:7000"}, three{{3}, "host3:7000"};
+    const Member one{{1}, "host1:7000"};
     Host hosts[] = {{{1}, hosts, {one}}, {{2}, hosts}, {{3}, hosts}};
-    const std::vector<Member> changes[] = {
-        {one, {{2}, "host2:7000", true}, {{3}, "host3:7000", true}},  // first as learners,
-        {one, two, three},                                            // then as voters
-        {two, three},                                                 // the leader leaves
-    };
+    const Change changes[] = {add_learners, promote_learners, remove_first};
     for (int ms = 0; ms < 8000; ++ms) {
         for (Host& host : hosts) {
-            if (host.leads && ms % 2000 == 0 && ms > 0) host.wanted = {changes[ms / 2000 - 1]};
+            if (host.leads && ms % 2000 == 0 && ms > 0) host.change = changes[ms / 2000 - 1];
             host.replica.poll(little_raft::Time{} + std::chrono::milliseconds(ms));
         }
     }

@@ -9,6 +9,11 @@
 
 #include "clients.hpp"
 
+// After a restart, the replica would follow that leader, and overwrite those entries.
+constexpr const char* quarantine_reason =
+    "this replica is quarantined: a leader has contradicted its committed entries, of which this "
+    "directory may have the only copy. See guide/disks.md";
+
 void print_membership(const lr::Membership& membership, lr::MembershipState state) {
     using enum lr::TransitionState;  // MembershipState is another name for this type.
     if (state == applied && membership.outgoing.empty()) {
@@ -41,6 +46,7 @@ int main(int count, char** arguments) try {
         Storage::create(directory);
         return 0;
     }
+    require(directory.read("quarantined").empty(), quarantine_reason);
     Storage storage(directory);
     Machine auction;
 
@@ -52,6 +58,11 @@ int main(int count, char** arguments) try {
     std::optional<lr::Membership> wanted;
     transport.on_change_possible = [&] { return std::exchange(wanted, {}); };
     transport.on_membership = print_membership;
+    transport.on_raft_event = [&](const lr::RaftEvent& event) {
+        if (event.name != "commit_contradicted") return;
+        lr::replace_file(directory, "quarantined", event.reason);
+        require(false, quarantine_reason);
+    };
     transport.listen();
     lr::Replica replica{id, founders, transport, auction, storage};
 

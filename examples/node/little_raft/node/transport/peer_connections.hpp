@@ -127,7 +127,7 @@ class PeerConnections {
     std::function<void()> on_news;
     /// Called in a poll with each of the replica's events, after it was logged. It must not call
     /// the replica. Act on commit_contradicted; see the guide's disks.md.
-    std::function<void(const RaftEvent&)> on_event = [](const RaftEvent&) {};
+    std::function<void(const RaftEvent&)> on_raft_event = [](const RaftEvent&) {};
 
     /// From now on, asks whoever listens at these valid addresses to add this replica, again and
     /// again; see cluster/membership/auto_join.hpp.
@@ -231,7 +231,7 @@ class PeerConnections {
     void register_raft_event(const RaftEvent& event) {
         if (event.name == "commit_contradicted") hooks_.on_contradiction(*event.peer);
         events_.add(event, Network::now());
-        on_event(event);
+        on_raft_event(event);
     }
 
  protected:
