@@ -183,6 +183,17 @@ int create_name(const char* path, const auto& create) {
     return create();
 }
 
+/// The path that a call such as openat() means.
+std::string path_at(int directory, const char* path) {
+    if (directory == AT_FDCWD || path[0] == '/') return path;
+    return "/proc/self/fd/" + std::to_string(directory) + "/" + path;
+}
+
+int rename_in_system(const char* from, const char* to) {
+    static auto* const real = next<int(int, const char*, int, const char*)>("renameat");
+    return real(AT_FDCWD, from, AT_FDCWD, to);
+}
+
 /// A directory cannot have a second link, so it is moved aside instead.
 int remove_name(const char* path, int flags) {
     static auto* const real = next<int(int, const char*, int)>("unlinkat");
@@ -195,7 +206,7 @@ int remove_name(const char* path, int flags) {
     } else if (std::error_code unreadable; std::filesystem::is_empty(path, unreadable)) {
         const std::string kept = new_link_name();
         add_change(name, to_record(name, kept));
-        if (renameat(AT_FDCWD, path, AT_FDCWD, in_control(kept).c_str()) == 0) return 0;
+        if (rename_in_system(path, in_control(kept).c_str()) == 0) return 0;
     }
     return real(AT_FDCWD, path, flags);
 }
@@ -204,13 +215,13 @@ int remove_name(const char* path, int flags) {
 int rename_name(const char* from, const char* to) {
     const Name old_name = find_name(from), new_name = find_name(to);
     if (old_name.journal.empty() || old_name.journal != new_name.journal)
-        return renameat(AT_FDCWD, from, AT_FDCWD, to);
+        return rename_in_system(from, to);
     std::lock_guard lock(mutex);
     if (type_of(from) == S_IFREG)
         add_change(old_name, remember_name(old_name, from) + remember_name(new_name, to));
     if (type_of(from) == S_IFDIR)
         add_change(old_name, to_record(old_name, kv_tests::moved_to + new_name.name));
-    return renameat(AT_FDCWD, from, AT_FDCWD, to);
+    return rename_in_system(from, to);
 }
 
 int open_file(const char* path, int flags, va_list more) {
@@ -359,6 +370,22 @@ int open_by_name(const char* path, int flags, ...) {
 }
 int open64_by_name(const char* path, int flags, ...) __attribute__((alias("open")));
 
+int open_in_directory(int directory, const char* path, int flags, ...) __asm__("openat");
+int open64_in_directory(int directory, const char* path, int flags, ...) __asm__("openat64");
+
+int open_in_directory(int directory, const char* path, int flags, ...) {
+    static auto* const real = next<int(int, const char*, int, ...)>("openat64");
+    va_list more;
+    va_start(more, flags);
+    const bool has_mode = (flags & O_CREAT) || (flags & O_TMPFILE) == O_TMPFILE;
+    const int fd = has_mode ? open_file(path_at(directory, path).c_str(), flags, more)
+                            : real(directory, path, flags);
+    va_end(more);
+    return fd;
+}
+int open64_in_directory(int directory, const char* path, int flags, ...)
+    __attribute__((alias("openat")));
+
 extern "C" {
 
 long syscall(long number, ...) noexcept {
@@ -389,9 +416,11 @@ int link(const char* from, const char* to) noexcept {
     return create_name(to, [&] { return linkat(AT_FDCWD, from, AT_FDCWD, to, 0); });
 }
 int rename(const char* from, const char* to) noexcept { return rename_name(from, to); }
+int renameat(int from_directory, const char* from, int to_directory, const char* to) noexcept {
+    return rename_name(path_at(from_directory, from).c_str(), path_at(to_directory, to).c_str());
+}
 int unlinkat(int directory, const char* path, int flags) noexcept {
-    if (directory == AT_FDCWD || path[0] == '/') return remove_name(path, flags);
-    return remove_name(("/proc/self/fd/" + std::to_string(directory) + "/" + path).c_str(), flags);
+    return remove_name(path_at(directory, path).c_str(), flags);
 }
 int unlink(const char* path) noexcept { return remove_name(path, 0); }
 int rmdir(const char* path) noexcept { return remove_name(path, AT_REMOVEDIR); }

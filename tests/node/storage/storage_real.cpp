@@ -215,6 +215,19 @@ bool forbid(std::uint32_t call, std::uint32_t error) {
 
 }  // namespace
 
+TEST_CASE("a storage with a fixed list of voters refuses any other list") {
+    const Scratch scratch;
+    const auto open = [&] {
+        return DiskStorage<Put, Noop>({.directory = scratch.path, .id = {1}}, [] {});
+    };
+    CHECK(open().claim_for_replica({1}, {{1}}));
+    CHECK(open().claim_for_replica({1}, {{1}, {2}, {3}}));
+    CHECK_FALSE(open().claim_for_replica({1}, {{1}}));
+    open().replace_voters({1}, {{4}, {2}});
+    CHECK_FALSE(open().claim_for_replica({1}, {{1}, {2}, {3}}));
+    CHECK(open().claim_for_replica({1}, {{1}, {2}, {4}}));
+}
+
 TEST_CASE("storage_contract") {  // Labels: long_with_sanitizers
     for (const std::uint64_t bytes : {std::uint64_t{1}, 3 * block, 1000 * block})
         check_contract({.directory = {}, .id = {1}, .on_event = {}, .segment_bytes = bytes},

@@ -5,6 +5,7 @@
 //     kept/                earlier entries, for members that lag; see KeptLog
 //     snapshot             the last one; see SnapshotStore
 //     replica              whose directory this is, and how it began; see ReplicaFile
+//     voters               the fixed list of voters, only if Config is Noop
 //     lock                 held by the process that has the directory
 #ifndef LITTLE_RAFT_NODE_STORAGE_HPP
 #define LITTLE_RAFT_NODE_STORAGE_HPP
@@ -102,7 +103,28 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     /// For the same programs: calls `ended`.
     void wake_loop() const { ended_(); }
 
+    /// Changes the fixed list of voters, given the arguments that the Replica will get. Safety:
+    /// call it only while all replicas are stopped; see the guide's membership.md. Throws
+    /// DiskError.
+    void replace_voters(ReplicaId id,
+                        std::vector<ReplicaId> peers) requires std::is_same_v<Config, Noop> {
+        peers.push_back(id);
+        std::sort(peers.begin(), peers.end());
+        peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
+        voters_file().write(to_bytes(peers));
+    }
+
     // ----- What the library calls ----------------------------------------------------------------
+
+    /// Safety: a fixed list of voters must stay the same; see Storage. The constructor has checked
+    /// the id. Throws DiskError.
+    bool claim_for_replica(
+        ReplicaId id, const std::vector<ReplicaId>& voters) requires std::is_same_v<Config, Noop> {
+        const auto stored = voters_file().template read_value<std::vector<ReplicaId>>();
+        if (stored && stored->size() > 1) return stored == voters;
+        if (stored != voters) replace_voters(id, voters);
+        return true;
+    }
 
     StoredState<T, Config> load() { return std::move(stored_); }
 
@@ -326,6 +348,10 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
     }
 
  private:
+    detail::BasicCheckedFile<Disk> voters_file() const {
+        return {directory_ + "/voters", "little_raft voters 1\n"};
+    }
+
     /// What one sync writes.
     struct Job : detail::LogChanges<T, Config> {
         std::shared_ptr<const Snapshot> snapshot;
