@@ -93,8 +93,10 @@ TEST_CASE("replicas that can be exchanged are walked once") {
     Exploration found = Explorer<DigestTest>(bounds).run();
     CHECK(found.complete);
     // Each is a follower, or a pre-candidate with no PreVote of the others or with one of the two.
-    // That makes 64 states, of which 16 differ in more than the replicas' names.
-    CHECK(found.maximal == 16);
+    // A PreVote also makes both sides remember each other as new, and wins if the candidate then
+    // knows both others. That makes 128 states, of which 28 differ in more than the replicas'
+    // names.
+    CHECK(found.maximal == 28);
 }
 
 TEST_CASE("PreVotes: every state of two terms keeps the laws" * doctest::skip(!asked().empty())) {

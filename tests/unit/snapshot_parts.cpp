@@ -178,7 +178,8 @@ TEST_CASE("SnapshotPolicy: the pause after a failure doubles up to a bound, unti
     const lr::Status status = leader_status();
     SnapshotPolicy policy;
     const auto begins_at = [&](lr::Time time) {
-        return policy.why_begin<true>(machine, status, time, Options{.snapshot_delta = 1});
+        return policy.why_begin<true>(machine, status, time,
+                                      Options{.snapshot_delta = 1, .snapshot_growth_percent = 0});
     };
     for (int round = 0; round < 2; ++round) {
         for (const int timeouts : {1, 2, 4, 8, 16, 32, 32}) {

@@ -215,7 +215,7 @@ bool forbid(std::uint32_t call, std::uint32_t error) {
 
 }  // namespace
 
-TEST_CASE("a storage with a fixed list of voters refuses any other list") {
+TEST_CASE("storage_fixed_voters") {
     const Scratch scratch;
     const auto open = [&] {
         return DiskStorage<Put, Noop>({.directory = scratch.path, .id = {1}}, [] {});

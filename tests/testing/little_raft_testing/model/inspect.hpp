@@ -30,6 +30,10 @@ struct Inspect {
         return replica.raft_core_.status_.role == Role::leader &&
                replica.raft_core_.health_.machine_stalls();
     }
+    /// Whether it has heard this member as new. That matters only while it is new itself.
+    static bool knows_founder(const auto& replica, ReplicaId id) {
+        return replica.raft_core_.is_new() && replica.raft_core_.is_founder(id);
+    }
     static bool unsent(const auto& replica) { return replica.raft_core_.leading_.unsent; }
     static std::uint64_t random(const auto& replica) { return replica.raft_core_.timer_.random; }
     static bool waits_for_disk(const auto& replica) {

@@ -130,7 +130,8 @@ class StatePrints {
         return h;
     }
 
-    /// What it knows of others. A follower keeps no account of them, a candidate only of votes.
+    /// What it knows of others. A follower keeps account only of founders, a candidate also of
+    /// votes.
     template <class Replica, class Order, class RankOf>
     static std::uint64_t relations_of(const Replica& replica, const Order& order, RankOf rank_of) {
         const Status& status = replica.status();
@@ -139,6 +140,9 @@ class StatePrints {
             h = mix(h, incoming->last_included.index.value);
         if (const auto* outgoing = Inspect::outgoing(replica))
             h = mix(h, outgoing->last_included.index.value);
+        if (status.term == Term{})
+            for (std::size_t i : order)
+                h = mix(h, Inspect::knows_founder(replica, id_of(i)) ? 1 : 0);
         if (status.role == Role::follower) return h;
         for (std::size_t i : order) {
             auto found = std::find_if(status.progress.begin(), status.progress.end(),

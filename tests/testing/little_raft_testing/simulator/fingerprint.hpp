@@ -13,7 +13,7 @@
 //
 // These fields are hashed below. A time contributes only whether it is set or has expired.
 //   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
-//     contact_ waiting_ members_
+//     contact_ waiting_ members_ founders_
 //   Status: role term voted_for leader commit_index last_applied snapshot progress fault
 //   Progress: id votes votes_outgoing member lost next_index state match_index vote_granted
 //     last_contact offset internal
@@ -78,7 +78,7 @@
 //
 // These decide when a step happens or how large it is. The search has no clock: it fires the timers
 // itself, in every order.
-//   ReplicaCore: stamp_ health_ snapshot_policy_ founds_at_ founders_
+//   ReplicaCore: stamp_ health_ snapshot_policy_ founds_at_
 //   Progress: responded chunk_sent offset_max
 //   Bookkeeping: succeeded rejected read_since chunks longest_silence
 //   ChunkWindow: end bytes_max period_began arrived_before shortest_trip awaits_read
@@ -169,6 +169,7 @@ struct Fingerprint {
         }
         for (const Progress& peer : status.progress) {
             h = mix(h, peer.match_index.value << 32 | peer.next_index.value);
+            if (Inspect::knows_founder(replica, peer.id)) h = mix(h, peer.id.value);
             bool contact = now < peer.last_contact + max;
             h = mix(h, (peer.lost ? 1U : 0U) + (peer.internal.read != Time{} ? 2U : 0U));
             h = mix(h, peer.internal.sent_commit.value << 32 | peer.offset << 8 |
