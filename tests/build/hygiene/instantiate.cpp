@@ -47,14 +47,14 @@ void run() {
     minimal::Network<M> network;
     minimal::Disk disk;
     minimal::AsyncDisk async_disk;
-    Replica replica{{1}, {}, network, machine, no_storage, options<M>()};
+    Replica replica{{1}, {}, network, machine, little_raft::no_storage, options<M>()};
     expect_applied(replica, machine);
     Replica durable{{1}, {}, network, durable_machine, disk, options<M>()};
     expect_applied(durable, durable_machine);
     Replica async{{1}, {}, network, async_machine, async_disk, options<M>()};
     expect_applied(async, async_machine);
 
-    Replica three{{1}, {{2}, {3}}, network, machine, no_storage, options<M>()};
+    Replica three{{1}, {{2}, {3}}, network, machine, little_raft::no_storage, options<M>()};
     three.poll(three.poll(little_raft::Time{}));
     if (network.sent.empty()) std::abort();
 }
@@ -65,7 +65,7 @@ void run_members() {
     M machine, durable_machine;
     minimal::MemberNetwork<M> network;
     minimal::DiskOf<little_raft::Membership> disk;
-    Replica replica{{1}, {{{1}, "one"}}, network, machine, no_storage, options<M>()};
+    Replica replica{{1}, {{{1}, "one"}}, network, machine, little_raft::no_storage, options<M>()};
     expect_applied(replica, machine);
     Replica durable{{1}, {{{1}, "one"}}, network, durable_machine, disk, options<M>()};
     expect_applied(durable, durable_machine);
