@@ -130,6 +130,10 @@ class WithSnapshots<M, Result> : public M {
                       !detail::KeepsSnapshot<M>,
                   "little_raft: a state machine whose SnapshotData is AllMembers must not have "
                   "create_snapshot, set_snapshot or get_snapshot");
+    // The members below would hide M's private ones from the replica's check.
+    static_assert(
+        detail::Verdict<decltype(detail::access_mistake<M, detail::AnyCluster,
+                                                        detail::AnyStorage>())>::explain());
 
  public:
     using SnapshotData = std::string;

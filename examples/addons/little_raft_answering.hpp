@@ -7,7 +7,7 @@
 //     };
 //
 //     little_raft::AnsweringMachine<Counter> counter;
-//     little_raft::Replica replica{id, peers, network, counter};
+//     little_raft::Replica replica{id, peers, network, counter, storage};
 //     counter.submit(5, 1s, [](little_raft::RaftCallStatus status, const int* sum) { ... });
 //     counter.start(replica);  // or counter.poll(replica, now) in your event loop
 //

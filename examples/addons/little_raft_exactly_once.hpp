@@ -244,8 +244,8 @@ class WithSessions : public session_detail::SnapshotType<InSession<M>> {
         return wrapped_.create_snapshot(index, term, members);
     }
     template <class Config = typename Wrapped::Config>
-    void set_snapshot(const Snapshot<Data, Config>& snapshot) requires
-        session_detail::Restores<Wrapped, Config> {
+    void set_snapshot(
+        const Snapshot<Data, Config>& snapshot) requires detail::SetsSnapshot<Wrapped, Config> {
         wrapped_.set_snapshot(snapshot);
         if constexpr (saves_all)
             if (raft_snapshots().has_other_results())

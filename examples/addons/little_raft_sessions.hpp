@@ -9,7 +9,7 @@
 //     };
 //
 //     little_raft::Sessions<Bank> bank;           // a StateMachine too
-//     little_raft::Replica replica{id, peers, network, bank};
+//     little_raft::Replica replica{id, peers, network, bank, storage};
 //
 // Copy this file next to little_raft.hpp; it needs nothing else. little_raft_exactly_once.hpp
 // builds on it, and also queues the clients' calls, times them out and hands each client its
@@ -166,6 +166,8 @@ enum class SessionOutcome {
     /// There is no such session, or no more: nothing was applied now, and nobody knows whether it
     /// was before. A client that goes on must open another and find out by itself.
     expired,
+    /// Not applied, and asking again would not help: it exceeds Options::transition_bytes_max.
+    too_large,
 };
 
 /// What became of something that a client asked for.
@@ -295,13 +297,9 @@ inline constexpr bool has_part_of_snapshotting = (requires { typename M::Snapsho
                                                  (requires { &M::get_snapshot; }) ||
                                                  (requires { &M::create_snapshot; }) ||
                                                  (requires { &M::set_snapshot; });
-template <class M, class Config>
-concept Restores = requires(M& machine, const Snapshot<typename M::SnapshotData, Config>& taken) {
-    machine.set_snapshot(taken);
-};
 template <class M>
 concept MentionsMembers = (requires(M & m) { m.create_snapshot(Index{}, Term{}, Membership{}); }) ||
-                          (!Restores<M, Noop> && Restores<M, Membership>);
+                          (!detail::SetsSnapshot<M> && detail::SetsSnapshot<M, Membership>);
 /// Whether M's snapshots are only those of a cluster whose members can change. If only one of its
 /// two functions says so, the other is the mistake.
 template <class M>
@@ -405,8 +403,9 @@ constexpr auto snapshots_mistake() {
 
 template <class M>
 using Mistake = decltype(detail::first_mistake(
-    required_mistake<M>(), detail::only_if<has_part_of_snapshotting<M>>(snapshots_mistake<M>()),
-    capability_mistake<M>(), detail::only_if<has_part_of_reads<M>>(detail::reads_mistake<M>()),
+    required_mistake<M>(), detail::access_mistake<M, detail::AnyCluster, detail::AnyStorage>(),
+    detail::only_if<has_part_of_snapshotting<M>>(snapshots_mistake<M>()), capability_mistake<M>(),
+    detail::only_if<has_part_of_reads<M>>(detail::reads_mistake<M>()),
     detail::applying_mistake<M, false, false, false>(), answer_mistake<M>()));
 
 // Bytes come as char, unsigned char or std::byte, and all can be looked at as char; but not made
@@ -625,6 +624,8 @@ class Sessions : public session_detail::SnapshotType<M>, public session_detail::
         if (fault_ && state == TransitionState::applied) state = TransitionState::outcome_unknown;
         if (id.transition) machine_.register_transition_state(*id.transition, state);
         bool outside = id.transition && id.client == ClientId{};
+        if (!outside && state == TransitionState::abandoned_malformed)
+            return report({id.client, id.sequence, SessionOutcome::too_large});
         if (!outside && state > TransitionState::applied)
             report({id.client, id.sequence, SessionOutcome::ask_again});
     }

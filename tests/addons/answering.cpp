@@ -451,6 +451,8 @@ TEST_CASE("a call that the replica ends learns the reason, and the leader of tha
     const std::map<TransitionState, std::string> expected{
         {TransitionState::abandoned_not_leader, "no effect: not the leader; ask replica 3 @3"},
         {TransitionState::abandoned_overloaded, "no effect: the replica is overloaded @3"},
+        {TransitionState::abandoned_malformed,
+         "no effect: the transition is too large, so a retry would fail too @3"},
         {TransitionState::abandoned_conflict_with_leader, "no effect: the leader has changed @3"},
         {TransitionState::outcome_unknown, "outcome unknown: the leader has changed @3"}};
     for (const auto& row : expected) {

@@ -277,6 +277,13 @@ TEST_CASE("whatever did not get through is to be asked for again, whatever becam
     }
 }
 
+TEST_CASE("a request that is too large is not to be asked for again") {
+    Server server;
+    for (const auto& asked : {request(3, 4, 1, 10), outside(1, 11)})
+        server.bank.register_transition_state(asked.get_id(), TransitionState::abandoned_malformed);
+    CHECK(server.bank.machine().heard == std::vector<Report>{{3, 4, Outcome::too_large}});
+}
+
 TEST_CASE("states that are not the end of it are no answers") {
     Server server;
     for (TransitionState state :

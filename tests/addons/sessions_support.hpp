@@ -60,8 +60,9 @@ struct Report {
     std::optional<std::uint64_t> answer = std::nullopt;
     friend bool operator==(const Report&, const Report&) = default;
     friend std::ostream& operator<<(std::ostream& out, const Report& report) {
-        constexpr const char* names[] = {"opened",    "closed",       "applied",       "repeated",
-                                         "ask_again", "acknowledged", "too_far_ahead", "expired"};
+        constexpr const char* names[] = {"opened",        "closed",    "applied",
+                                         "repeated",      "ask_again", "acknowledged",
+                                         "too_far_ahead", "expired",   "too_large"};
         out << names[static_cast<int>(report.outcome)] << " (client " << report.client
             << ", sequence " << report.sequence << ')';
         if (report.answer) out << " = " << *report.answer;
