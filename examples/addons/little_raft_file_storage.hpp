@@ -37,6 +37,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <mutex>
+#include <set>
 #include <stdexcept>
 #include <system_error>
 #include <thread>
@@ -45,6 +46,18 @@
 #include "little_raft_layout.hpp"
 
 namespace little_raft {
+
+namespace file_storage_detail {
+
+/// Keeps the text of a fault until the process ends, because a copy of a Status may outlive us.
+inline std::string_view lasting(std::string text) {
+    static std::mutex mutex;
+    static auto* const texts = new std::set<std::string>();
+    const std::lock_guard lock(mutex);
+    return *texts->insert(std::move(text)).first;
+}
+
+}  // namespace file_storage_detail
 
 /// The files of one directory. It creates the directory if it is missing, and locks it against
 /// other processes. The test kit's MemoryDisk has the same members and can replace it. After the
@@ -116,8 +129,7 @@ class Directory {
         return !failure_;
     }
 
-    /// Returns the first error of a write or a sync, with the file and the system's reason. The
-    /// text lasts as long as this object.
+    /// Returns the first error of a write or a sync, with the file and the system's reason.
     std::optional<std::string_view> first_failure() {
         std::lock_guard lock(mutex_);
         return failure_;
@@ -204,7 +216,7 @@ class Directory {
 
     /// A draft of replace_file() is useless after a failure, and could keep the disk full.
     void fail(const char* what, const std::string& name = {}) {
-        failure_ = error_of(what, name).what();
+        failure_ = file_storage_detail::lasting(error_of(what, name).what());
         if (!name.ends_with(".new")) return;
         ::unlinkat(directory_, name.c_str(), 0);
         close(name);
@@ -219,7 +231,7 @@ class Directory {
     int directory_ = -1;
     std::map<std::string, int> files_;
     std::vector<int> spares_;  // Descriptors that are held only to be given up in a shortage.
-    std::optional<std::string> failure_;
+    std::optional<std::string_view> failure_;
 };
 
 /// Replaces a file durably: after a crash, the directory has the old file or the new one, complete.
@@ -336,6 +348,8 @@ class FileStorage {
         voters_ = file_storage_detail::read_value<std::vector<ReplicaId>>(*disk_, "log.voters");
         check_layout<T>("log", std::any_of(state_.entries.begin(), state_.entries.end(),
                                            [](const auto& e) { return e.command.index() == 1; }));
+        for (const char* draft : {"log.new", "log.snapshot.new"})  // It could keep the disk full.
+            if (!disk_->read(draft).empty()) disk_->truncate(draft, 0);
         // What is loaded must be durable, since the replica may promise it to others at once.
         disk_->truncate("log", size_);
         if (!sync() || !disk_->sync_directory()) throw write_error(disk, "cannot sync the log");
@@ -350,9 +364,11 @@ class FileStorage {
         }
         const bool has_new_voters = !voters.empty() && voters != voters_;
         if (has_new_voters && owner_ && voters_ && voters_->size() > 1) {
-            refusal_ = "the log was written with the voters " + to_text(*voters_) +
-                       ", but the list of peers now gives " + to_text(voters) +
-                       ". Restore the list, or replace a replica with FileStorage::replace_voters";
+            refusal_ = file_storage_detail::lasting(
+                "the log belongs to the voters " + to_text(*voters_) +
+                ", but the list of peers now gives " + to_text(voters) + ". Restore the list, or " +
+                (state_.term == Term{} ? "delete log.owner if the first list was wrong"
+                                       : "replace a replica with FileStorage::replace_voters"));
             return false;
         }
         // The voters come first, because they count only once there is an owner.
@@ -363,8 +379,7 @@ class FileStorage {
 
     /// Says why claim_for_replica() or sync() has failed, if the reason is known.
     std::optional<std::string_view> get_raft_fault() const {
-        if (refusal_) return *refusal_;
-        return works_ ? std::nullopt : first_failure_of(*disk_);
+        return refusal_ || works_ ? refusal_ : first_failure_of(*disk_);
     }
 
     StoredState<T, Config> load() { return state_; }
@@ -516,11 +531,11 @@ class FileStorage {
     std::size_t synced_ = 0;
     std::optional<ReplicaId> owner_;
     std::optional<std::vector<ReplicaId>> voters_;
-    std::optional<std::string> refusal_;   // Why claim_for_replica() has refused.
-    std::optional<std::string> snapshot_;  // The draft that the next sync writes.
-    bool needs_rewrite_ = false;           // The file gets no more records, but is replaced.
-    bool is_marked_ = false;               // No change in the file could be taken for a torn one.
-    bool works_ = true;                    // False after the first error, for good: see Storage.
+    std::optional<std::string_view> refusal_;  // Why claim_for_replica() has refused.
+    std::optional<std::string> snapshot_;      // The draft that the next sync writes.
+    bool needs_rewrite_ = false;               // The file gets no more records, but is replaced.
+    bool is_marked_ = false;  // No change in the file could be taken for a torn one.
+    bool works_ = true;       // False after the first error, for good: see Storage.
 };
 
 }  // namespace little_raft

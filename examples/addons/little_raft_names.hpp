@@ -71,7 +71,8 @@ inline std::vector<std::string> parse_names(std::string_view signature, std::siz
 struct ListAddresses {
     template <class... Fields>
     constexpr auto operator()(const Fields&... field) const {
-        return std::array<const void*, sizeof...(Fields)>{std::addressof(field)...};
+        return std::array<const void*, sizeof...(Fields)>{
+            const_cast<const std::remove_cv_t<Fields>*>(std::addressof(field))...};
     }
 };
 

@@ -31,12 +31,16 @@ struct NewLog {
 
     /// Starts replica 1, and returns its fault, or "" if it runs.
     std::string fault_with(const Ids& peers) const {
+        return std::string(status_with(peers).fault.value_or(""));
+    }
+
+    /// The result outlives the storage.
+    Status status_with(const Ids& peers) const {
         Directory directory(path);
         Files storage(directory);
         minimal::Machine machine;
         minimal::Network<minimal::Machine> network;
-        const Replica replica{{1}, peers, network, machine, storage};
-        return std::string(replica.status().fault.value_or(""));
+        return Replica{{1}, peers, network, machine, storage}.status();
     }
 
     fs::path path;
@@ -76,6 +80,20 @@ TEST_CASE("a directory refuses other voters than its first, and names both lists
     CHECK(log.fault_with({{2}, {4}}) != "");
     CHECK(log.fault_with({{2}, {3}, {4}}) != "");
     CHECK(log.fault_with({{3}, {1}, {2}}) == "");
+}
+
+TEST_CASE("a cluster of two is protected too, and a first list can be corrected") {
+    const NewLog log;
+    REQUIRE(log.fault_with({{22}}) == "");
+    CHECK(log.fault_with({}) != "");
+    CHECK(log.fault_with({{2}}).c_str() == Contains("delete log.owner"));
+}
+
+TEST_CASE("a draft that a crash has left takes no space after the next start") {
+    const NewLog log;
+    Directory(log.path).append("log.snapshot.new", "half a snapshot");
+    REQUIRE(log.fault_with({}) == "");
+    CHECK(fs::file_size(log.path / "log.snapshot.new") == 0);
 }
 
 TEST_CASE("a directory adopts a list if it has none, or has only its own replica") {

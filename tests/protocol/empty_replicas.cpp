@@ -40,6 +40,13 @@ TEST_CASE("a founder remembers the voters that it has heard as new") {
     CHECK(after_pre_vote(node, 2) == Role::candidate);
 }
 
+TEST_CASE("a founder forgets a voter that has been silent for three election timeouts") {
+    Founder node;
+    node.poll({node.from(3, 0, lr::RequestVote{true, {}})});
+    for (int round = 0; round < 7; ++round) node.time_out();
+    CHECK(after_pre_vote(node, 2) == Role::pre_candidate);
+}
+
 TEST_CASE("a founder that has heard all voters still needs a majority in one round") {
     Founder node;
     node.poll(

@@ -6,6 +6,7 @@
 // expect: apply_read.* (is private within|is a private member)
 // expect: get_snapshot.* (is private within|is a private member)
 // expect: little_raft: register_lost_disk must be public
+// expect: little_raft: get_raft_fault must be public
 // An optional member that is not public would count as absent.
 #include "minimal.hpp"
 
@@ -63,16 +64,32 @@ class Watching : public minimal::Network<minimal::Machine> {
     PROTECTED : void register_lost_disk(ReplicaId);
 };
 
+class Overloaded : public minimal::Machine {
+    PROTECTED : std::optional<std::string_view> get_raft_fault();
+    std::optional<std::string_view> get_raft_fault() const;
+};
+
 class Owned : public minimal::Disk {
     PRIVATE : bool claim_for_replica(ReplicaId);
 };
 
-// These are no mistakes: a member that its constraint turns off, and a class that has no subclass.
+// These are no mistakes: a member that its constraint turns off, a class that has no subclass, and
+// private members that the replica does not need.
 template <bool has_faults>
 struct Constrained : minimal::Machine {
     std::optional<std::string_view> get_raft_fault() const requires has_faults;
 };
 struct Final final : minimal::Machine {};
+class WithHelpers : public minimal::SnapshotMachine {
+ public:
+    void register_raft_position(LogPosition);
+    using SnapshotMachine::create_snapshot;
+
+ private:
+    virtual ~WithHelpers();
+    void register_raft_position(Index, Term);
+    std::string create_snapshot();
+};
 
 void use_all() {
     use<Faulty>();
@@ -84,4 +101,6 @@ void use_all() {
     use<minimal::Machine, minimal::Network<minimal::Machine>, Owned>();
     use<Constrained<false>>();
     use<Final>();
+    use<Overloaded>();
+    use<WithHelpers>();
 }

@@ -14,6 +14,7 @@
 // These fields are hashed below. A time contributes only whether it is set or has expired.
 //   ReplicaCore: status_ log_ now_ timer_ leading_ following_ incoming_ copies_ applier_ disk_
 //     contact_ waiting_ members_ founders_
+//   Founder: id until
 //   Status: role term voted_for leader commit_index last_applied snapshot progress fault
 //   Progress: id votes votes_outgoing member lost next_index state match_index vote_granted
 //     last_contact offset internal
