@@ -58,9 +58,10 @@ class MemberSnapshots {
         layout_detail::Schema state, results;
         in(state, results);
         if (!in.good) return refuse("state", "is damaged");
-        if (results != result_type().schema()) results_.emplace(result_type(), results);
+        if (results.layout != result_type().schema().layout)
+            results_.emplace(result_type(), results);
         std::string converted;
-        if (state != state_.schema()) {
+        if (state.layout != state_.schema().layout) {
             const layout_detail::Converter converter(state_, state);
             if (const auto problem = converter.convert(in.bytes, converted))
                 return refuse("state", *problem);

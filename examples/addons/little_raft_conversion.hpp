@@ -20,14 +20,12 @@ namespace little_raft::layout_detail {
 /// Lets a program recognize the default of a field that it does not know.
 struct Default {
     std::uint64_t size = 0, sum = 0;
-    bool operator==(const Default&) const = default;
 };
 
 /// What another version of a program needs to know about a type; this is a stored format.
 struct Schema {
     Layout layout;
     std::map<std::string, Default> defaults;  // By the path of each field.
-    bool operator==(const Schema&) const = default;
 };
 
 /// This program's version of a type.
@@ -173,8 +171,23 @@ class Converter {
         if (field.form == Form::optional) count = walk.take_number(1);
         if (field.form == Form::list) count = walk.take_number(8);
         if (field.form == Form::list && count > walk.in.bytes.size()) walk.in.good = false;
+        if (const std::size_t size = field.parts.size() == 1 ? fixed_size(field.parts[0]) : 0)
+            return void(walk.take(count * size));
         for (; count > 0 && walk.in.good; --count)
             for (const std::size_t part : field.parts) step_over_part(walk, part);
+    }
+
+    /// Returns the size of a part that has only numbers which stay as they are, and otherwise 0.
+    std::size_t fixed_size(std::size_t at) const {
+        const std::vector<Field>& own = own_->parts()[at].fields;
+        if (own.size() != stored_fields_[at].size()) return 0;
+        std::size_t size = 0;
+        for (std::size_t i = 0; i < own.size(); ++i) {
+            if (own[i].form != Form::number || stored_fields_[at][i].unknown_enumerators != 0)
+                return 0;
+            size += own[i].size;
+        }
+        return size;
     }
 
     const StoredType* own_;

@@ -89,15 +89,27 @@ void call_fields(Bytes& bytes, X& value) {
     static_assert(HasFieldsFor<X, Bytes>,
                   "little_raft: this type has a fields() for only one direction; write one that "
                   "takes a Writer& and one that takes a Reader&, in the type's namespace");
-    if constexpr (ListsFields<X>) encoding_detail::check_members(value);
+    if constexpr (ListsFields<X>)
+        encoding_detail::check_members(value, std::is_same_v<Bytes, Writer>);
     if constexpr (HasFieldsFor<X, Bytes>) fields(bytes, value);
+}
+
+template <class Item, class X = std::remove_const_t<Item>>
+constexpr bool takes_no_bytes() {
+    if constexpr (form<X> == Form::members)
+        return []<class... Parts>(Types<Parts...>) {
+            return (takes_no_bytes<Parts>() && ...);
+        }(PartsOf<X, form<X>>());
+    else if constexpr (form<X> == Form::array)
+        return std::tuple_size_v<X> == 0 || takes_no_bytes<typename X::value_type>();
+    else
+        return false;
 }
 
 /// A length could not be checked against the remaining bytes if the items took none.
 template <class X>
 void check_items() {
-    using Item = typename X::value_type;
-    static_assert(!std::is_empty_v<Item> || form<Item> == Form::fields,
+    static_assert(!takes_no_bytes<typename X::value_type>(),
                   "little_raft: a container of empty structs cannot be encoded; use a number");
 }
 

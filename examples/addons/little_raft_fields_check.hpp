@@ -127,7 +127,7 @@ class MemberCheck : public Inspector {
 
     template <class Member>
     const Member& omit(const Member& member) {
-        mark_listed(member);
+        if (!mark_listed(member)) references_.insert(address_of(member));
         return member;
     }
 
@@ -146,32 +146,40 @@ class MemberCheck : public Inspector {
  private:
     explicit MemberCheck(const X& value) : begin_(address_of(value)) {
         mark_data<X>(marks_.data(), unlisted);
-        if (std::is_polymorphic_v<X>) marks_.replace(0, sizeof(void*), sizeof(void*), accounted);
     }
 
     static std::uintptr_t address_of(const auto& object) {
         return reinterpret_cast<std::uintptr_t>(std::addressof(object));
     }
 
-    /// Returns false for an object outside of the value. That may be a copy of any member.
+    /// Returns false for an object outside of the value. A base's padding may hold other members.
     template <class Member>
     bool mark_listed(const Member& member) {
-        if (std::is_empty_v<Member>) return false;
         const std::uintptr_t offset = address_of(member) - begin_;
-        const bool is_inside = sizeof(Member) <= sizeof(X) && offset <= sizeof(X) - sizeof(Member);
-        if (is_inside) mark_data<Member>(marks_.data() + offset, accounted);
+        if (sizeof(Member) > sizeof(X) || offset > sizeof(X) - sizeof(Member)) return false;
+        if constexpr (is_padding_known<X>)
+            mark_data<Member>(marks_.data() + offset, accounted);
+        else
+            marks_.replace(offset, sizeof(Member), sizeof(Member), accounted);
+        return true;
+    }
+
+    /// An object outside of the value may be a copy of any member.
+    template <class Member>
+    void note_listed(const Member& member) {
+        const bool is_inside = mark_listed(member);
+        if (std::is_empty_v<Member> || references_.contains(address_of(member))) return;
         lists_other_objects_ = lists_other_objects_ || !is_inside;
-        return is_inside;
+        if (is_inside && !listed_.insert(address_of(member)).second) lists_twice_ = true;
     }
 
-    void note_listed(const auto& member) {
-        if (mark_listed(member) && !listed_.insert(address_of(member)).second) lists_twice_ = true;
-    }
-
-    /// Where the padding is unknown, a gap that alignment can explain counts as padding.
+    /// Where the padding is unknown, a gap that alignment can explain counts as padding. Omitted
+    /// references leave gaps too, and so do the pointers to virtual functions at the beginning.
     bool has_unlisted_member() const {
-        return marks_.find(std::string(is_padding_known<X> ? 1 : alignof(X), unlisted)) !=
-               marks_.npos;
+        const std::string gap(is_padding_known<X> ? 1 : alignof(X), unlisted);
+        std::size_t at = std::is_polymorphic_v<X> ? marks_.find(accounted) : 0, size = 0;
+        for (; (at = marks_.find(gap, at)) != marks_.npos; at += gap.size()) size += gap.size();
+        return size > references_.size() * sizeof(void*);
     }
 
     [[noreturn]] static void refuse(const char* mistake) {
@@ -185,12 +193,20 @@ class MemberCheck : public Inspector {
     std::uintptr_t begin_;
     std::string marks_ = std::string(sizeof(X), accounted);  // One for each byte of the value.
     std::set<std::uintptr_t> listed_;
+    std::multiset<std::uintptr_t> references_;  // The omitted objects outside of the value.
     bool lists_twice_ = false, lists_other_objects_ = false;
 };
 
+/// A fields() may assign to its value unless it is called with a Writer. So a value that is being
+/// written is spared, if the check can make another.
 template <class X>
-void check_members(const X& value) {
-    [[maybe_unused]] static const bool is_checked = MemberCheck<X>::run(value);
+void check_members(const X& value, [[maybe_unused]] bool spares_value) {
+    static const bool is_checked = [&] {
+        if constexpr (std::is_default_constructible_v<X>)
+            if (spares_value) return MemberCheck<X>::run(*std::make_unique<X>());
+        return MemberCheck<X>::run(value);
+    }();
+    static_cast<void>(is_checked);
 }
 
 /// Competes with the fields() that `Bytes` would call, and loses only if that takes an X&.

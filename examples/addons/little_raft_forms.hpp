@@ -106,7 +106,7 @@ constexpr Form form_of() {
         return Form::list;
     else if constexpr (is_array<X>)
         return Form::array;
-    else if constexpr (IsTuple<X> || member_count<X> > 0 ||
+    else if constexpr (IsTuple<X> || member_count<X> != 0 ||
                        (std::is_aggregate_v<X> && std::is_empty_v<X>))
         return Form::members;
     else

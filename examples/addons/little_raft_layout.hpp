@@ -122,7 +122,7 @@ class MemberNames {
     /// Adds the members of a plain struct, and those of the structs in it.
     template <class X>
     void add(const X& value) {
-        if constexpr (encoding_detail::member_count < X >> 0) {
+        if constexpr (encoding_detail::member_count<X> != 0) {
             const Place* place = find(value);
             if (!place || place->type != reflection_detail::type_name<X>())
                 add_members(value, place ? place->name : "");
@@ -229,7 +229,7 @@ class LayoutInspector : public encoding_detail::Inspector {
         return description;
     }
 
-    void operator()(const auto&... values) { (add(values), ...); }
+    void operator()(const auto&... values) { (add_member(values), ...); }
 
  private:
     /// The parts around this one, by their types, since a type may contain itself.
@@ -251,17 +251,42 @@ class LayoutInspector : public encoding_detail::Inspector {
         description_->layout.kinds[part().path] = std::to_string(part().fields.size()) + " fields";
     }
 
+    void add_member(const auto& value) {
+        const std::size_t count = part().fields.size();
+        add(value);
+        if (part().fields.size() > count && !positions_.empty() && positions_.back())
+            ++*positions_.back();
+    }
+
     template <class X>
     void add(const X& value) {
         if constexpr (form<X> == Form::members) {
-            names_.add(value);
+            enter(value);
             encoding_detail::with_members(value, *this);
+            positions_.pop_back();
         } else if constexpr (form<X> == Form::fields && encoding_detail::ListsFields<X>) {
-            names_.add(value);
+            enter(value);
             encoding_detail::call_fields(*this, const_cast<X&>(value));
+            positions_.pop_back();
         } else {
             add_field(value, encoding_detail::PartsOf<X, form<X>>());
         }
+    }
+
+    template <class X>
+    void enter(const X& value) {
+        names_.add(value);
+        positions_.emplace_back();
+        if (encoding_detail::member_count<X> == 0) positions_.back() = 0;
+    }
+
+    /// The members of a class or a tuple go by their positions, such as "#1" for the second. So
+    /// they are seen to move when a struct before them grows.
+    std::string name_of(const auto& value) const {
+        std::string name = names_.name_of(value);
+        for (const std::optional<std::size_t>& position : positions_)
+            if (position) name += '#' + std::to_string(*position);
+        return name;
     }
 
     template <class X, class... Parts>
@@ -269,7 +294,7 @@ class LayoutInspector : public encoding_detail::Inspector {
         Layout& layout = description_->layout;
         const std::string path = path_of(part().path, part().fields.size());
         layout.kinds[path] = kind_of<X>();
-        layout.names[part().path].push_back(names_.name_of(value));
+        layout.names[part().path].push_back(name_of(value));
         if constexpr (std::is_enum_v<X>)
             layout.names[path] = reflection_detail::enumerator_names<X>();
         if constexpr (form<X> == Form::variant)
@@ -310,6 +335,7 @@ class LayoutInspector : public encoding_detail::Inspector {
     std::size_t at_;
     Outer outer_;
     MemberNames names_;
+    std::vector<std::optional<std::size_t>> positions_;  // One for each type around the next field.
 };
 
 template <class X>

@@ -8,7 +8,9 @@
 #ifndef LITTLE_RAFT_SIZE_HPP
 #define LITTLE_RAFT_SIZE_HPP
 
+#include <concepts>
 #include <cstdint>
+#include <memory>
 #include <type_traits>
 #include <variant>
 
@@ -21,19 +23,41 @@ concept TellsSize = requires(X& value) {
     value.get_size();
 };
 
-/// Passes itself to each fields() that lists members.
+/// Finds out whether the fields() of an X lists nothing but its members.
+template <class X>
+struct OwnMembersProbe : Inspector {
+    static bool holds() {
+        static const bool lists_only_members = [] {
+            const auto value = std::make_unique<X>();
+            OwnMembersProbe probe{{}, reinterpret_cast<std::uintptr_t>(value.get())};
+            fields(probe, *value);
+            return probe.are_inside;
+        }();
+        return lists_only_members;
+    }
+    void operator()(const auto&... all) { are_inside = (are_inside && ... && is_inside(all)); }
+    bool is_inside(const Omitted&) const { return true; }
+    bool is_inside(const auto& listed) const {
+        return reinterpret_cast<std::uintptr_t>(std::addressof(listed)) - begin < sizeof(X);
+    }
+
+    std::uintptr_t begin = 0;
+    bool are_inside = true;
+};
+
+/// Passes itself to the fields() of each type that it cannot measure otherwise.
 class SizeInspector : public Inspector {
  public:
-    template <class X>
-    static constexpr Form form = form_of<X, Inspector>();
-
     /// Whether all that an X owns can be seen. `Outer` ends the search in a recursive type.
     template <class X, class... Outer>
     static constexpr bool is_transparent() {
         if constexpr (std::is_trivially_destructible_v<X> || (std::is_same_v<X, Outer> || ...))
             return true;
+        else if constexpr (form<X> != Form::none &&
+                           are_measurable<X, Outer...>(PartsOf<X, form<X>>()))
+            return true;
         else
-            return form<X> != Form::none && are_measurable<X, Outer...>(PartsOf<X, form<X>>());
+            return lists_fields<X>;
     }
 
     template <class X>
@@ -46,6 +70,13 @@ class SizeInspector : public Inspector {
     void operator()(const auto&... values) { (add(values), ...); }
 
  private:
+    /// The form of X if it had no fields().
+    template <class X>
+    static constexpr Form form = form_of<X>();
+    template <class X>
+    static constexpr bool lists_fields = HasFieldsFor<X, OwnMembersProbe<X>>&&
+        std::default_initializable<X>&& std::copy_constructible<X>;
+
     template <class... Outer, class... Parts>
     static constexpr bool are_measurable(Types<Parts...>) {
         return ((TellsSize<const Parts> || is_transparent<Parts, Outer...>()) && ...);
@@ -58,6 +89,9 @@ class SizeInspector : public Inspector {
             return;
         else if constexpr (!is_transparent<X>() && TellsSize<const X>)
             size_ += static_cast<std::uint64_t>(value.get_size());
+        else if constexpr (lists_fields<X> &&
+                           (form<X> == Form::none || !are_measurable<X>(PartsOf<X, form<X>>())))
+            add_listed(value);
         else if constexpr (form<X> == Form::text)
             size_ += value.size();
         else if constexpr (form<X> == Form::list || form<X> == Form::array)
@@ -68,8 +102,15 @@ class SizeInspector : public Inspector {
             std::visit(*this, value);
         else if constexpr (form<X> == Form::members)
             encoding_detail::with_members(value, *this);
-        else if constexpr (form<X> == Form::fields)
-            fields(*this, const_cast<X&>(value));
+    }
+
+    /// A fields() that converts its members may take this inspector for a Reader, and assign to
+    /// them.
+    template <class X>
+    void add_listed(const X& value) {
+        if (OwnMembersProbe<X>::holds()) return void(fields(*this, const_cast<X&>(value)));
+        X copy = value;
+        fields(*this, copy);
     }
 
     template <class X>

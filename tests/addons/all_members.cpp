@@ -146,6 +146,43 @@ struct RenamedLease {
     std::uint32_t host = 0;
     std::int64_t until = 0;
 };
+enum class Sparse { low = 0, high = 2 };
+enum class Dense { low, middle, high };
+
+struct Stats {
+    int sales = 0;
+};
+struct MoreStats {
+    int sales = 0, refunds = 0;
+};
+template <class Inner>
+class Account {
+ public:
+    friend void fields(auto& bytes, Account& account) { bytes(account.stats_, account.balance_); }
+
+ private:
+    Inner stats_;
+    int balance_ = 0;
+};
+
+/// What it lists depends on its value.
+struct Discount {
+    Discount() {}
+    bool applies = false;
+    int percent = 0;
+    friend void fields(auto& bytes, Discount& discount) {
+        bytes(discount.applies);
+        discount.applies ? bytes(discount.percent) : bytes(bytes.omit(discount.percent));
+    }
+};
+struct Shop {
+    using Transition = int;
+    using SnapshotData = AllMembers;
+    void apply_transition(int) {}
+    int limit = 0;
+    Discount discount = {};
+};
+
 enum class KindWithInsertion : std::uint8_t { fixed, shared, dynamic };
 
 /// A class with a local member, an index that it rebuilds, and an argument.
@@ -180,6 +217,18 @@ struct Limited {
     void apply_transition(int) {}
     int state = 0;
     int limit = 0;
+};
+
+/// Stands for a replica that waits once, and then halts.
+struct WakingReplica {
+    const Status& status() const { return shown; }
+    void start(auto wait_until) { wake(), wait_until(never); }
+    void request_snapshot(const char*) { ++requests; }
+    friend WakingReplica& raft_core_for_machine(WakingReplica& replica) { return replica; }
+
+    std::function<void()> wake;
+    Status shown = {};
+    int requests = 0;
 };
 
 /// Applies the request {1, 1}, which is a retry if the machine has restored a session.
@@ -255,6 +304,25 @@ TEST_CASE("a struct in the middle of the state cannot grow") {
     using Old = std::pair<first::Lease, std::int64_t>;
     CHECK(fault_of<std::pair<LeaseWithInsertion, std::int64_t>>(snapshot_of(Old{})) ==
           Contains("has moved"));
+    CHECK(fault_of<Account<MoreStats>>(snapshot_of(Account<Stats>())) == Contains("has moved"));
+    CHECK(fault_of<std::vector<Account<MoreStats>>>(snapshot_of(std::vector<Account<Stats>>())) ==
+          Contains("'#1' has moved"));
+    CHECK(fault_of<std::vector<std::pair<MoreStats, int>>>(
+              snapshot_of(std::vector<std::pair<Stats, int>>())) == Contains("has moved"));
+}
+
+TEST_CASE("an enumerator that fills a gap is new too") {
+    CHECK(restored<Sparse>(snapshot_of(Dense::high)) == Sparse::high);
+    CHECK(fault_of<Sparse>(snapshot_of(Dense::middle)) == Contains("needs the newer binary"));
+}
+
+TEST_CASE("other arguments for the constructor are not a change of the type") {
+    AnsweringMachine<Shop> from({}, 1), to({}, 2);
+    from.discount.applies = true;
+    from.discount.percent = 5;
+    CHECK(restore(to, from.create_snapshot({}, {})) == "");
+    CHECK(to.limit == 1);
+    CHECK(to.discount.percent == 5);
 }
 
 TEST_CASE("a field with a format of its own is stepped over") {
@@ -288,6 +356,17 @@ TEST_CASE("a snapshot without the marker is the encoding of the members") {
     CHECK(restored<first::Lease>(encode(first::Lease{7, 5000})) == first::Lease{7, 5000});
     CHECK(fault_of<second::Lease>(encode(first::Lease{})) == Contains("not saved with AllMembers"));
     CHECK(fault_of<int>(encode(first::Lease{})) == Contains("not saved with AllMembers"));
+}
+
+TEST_CASE("start() asks for a snapshot while the last one has no schema") {
+    AnsweringMachine<Holder<int>> machine;
+    restore(machine, encode(3));
+    WakingReplica replica{[&] { machine.notify(); }};
+    machine.start(replica);
+    CHECK(replica.requests == 1);
+    machine.create_snapshot({}, {});
+    machine.start(replica);
+    CHECK(replica.requests == 1);
 }
 
 TEST_CASE("the format of a snapshot is stable") {
@@ -330,6 +409,9 @@ TEST_CASE("the two wrappers read each other's snapshots until a session is opene
 TEST_CASE("a stored result is converted like the state") {
     ExactlyOnceMachine<Holder<int, second::Lease>> newer;
     CHECK(restore(newer, snapshot_with_result(first::Lease{7, 5000})) == "");
+    CHECK(encode(request(newer).value()) == encode(second::Lease{7, 5000}));
+
+    CHECK(restore(newer, newer.create_snapshot({}, {})) == "");
     CHECK(encode(request(newer).value()) == encode(second::Lease{7, 5000}));
 
     ExactlyOnceMachine<Holder<int, first::Lease>> older;

@@ -103,6 +103,40 @@ struct WithInheritedFields : Padded {
     std::string more;
 };
 
+struct Named {
+    virtual ~Named() = default;
+};
+struct Priced {
+    virtual ~Priced() = default;
+};
+/// It is too large for the compiler to be asked for its padding.
+class Catalogue : public Named, public Priced {
+ public:
+    friend void fields(auto& bytes, Catalogue& all) {
+        bytes(all.prices_, all.table_, bytes.omit(all.hash_));
+    }
+
+ private:
+    std::map<int, int> prices_;
+    std::array<std::int64_t, 1000> table_ = {};
+    std::hash<int> hash_;
+};
+
+int log_file = 0;
+template <bool lists_all>
+class Logged {
+ public:
+    friend void fields(auto& bytes, Logged& logged) {
+        bytes(bytes.omit(logged.log_), logged.count_);
+        if (lists_all) bytes(logged.text_);
+    }
+
+ private:
+    int& log_ = log_file;
+    std::int64_t count_ = 0;
+    std::string text_;
+};
+
 struct Forwarded {
     char letter = 0;
 };
@@ -150,6 +184,7 @@ TEST_CASE("a fields() that would lose a member ends the program") {
     CHECK(is_refused<Twice>());
     CHECK(is_refused<Payment<Listing::without_last>>());
     CHECK(is_refused<WithInheritedFields>());
+    CHECK(is_refused<Logged<false>>());
 }
 
 TEST_CASE("a class may list its members in any way that covers them") {
@@ -160,6 +195,8 @@ TEST_CASE("a class may list its members in any way that covers them") {
     CHECK(encode(SameAsBase()) == encode(Padded()));
     CHECK(decode<SameAsBase>(encode(Padded())));
     CHECK(encode(WithListedBase()) == encode(Padded()) + 'm');
+    CHECK(encode(Catalogue()).size() == 8008);
+    CHECK(encode(Logged<true>()).size() == 16);
 }
 
 TEST_CASE("a forwarding reference is not a copy") {

@@ -85,6 +85,25 @@ class Hidden {
  private:
     std::string text_;
 };
+/// Its fields() takes everything but a Writer for a Reader.
+class Url {
+ public:
+    explicit Url(std::string text = {}) : text_(std::move(text)) {}
+    template <class Bytes>
+    friend void fields(Bytes& bytes, Url& url) {
+        std::string text = std::is_same_v<Bytes, Writer> ? url.text_ : "";
+        bytes(text);
+        if (!std::is_same_v<Bytes, Writer>) url.text_ = text;
+    }
+
+ private:
+    std::string text_;
+};
+/// Its fields() belongs to another library.
+struct Archived {
+    std::string text;
+    friend void fields(auto& archive, Archived& value) { archive& value.text; }
+};
 struct WithCArray {
     std::string text;
     char letters[5000];
@@ -182,7 +201,14 @@ TEST_CASE("a transition counts with the bytes that it owns") {
           2 * (sizeof(text) + 100));
     CHECK(size_in_call(WithCArray{text, {}, 0}) == 100);
     CHECK(size_in_call(Counted{text}) == 100);
+    CHECK(size_in_call(Archived{text}) == 100);
     CHECK(Counted::encodings == 0);
+}
+
+TEST_CASE("neither measuring nor checking changes a value") {
+    const RaftCall<Url> call{1, Url("abc")};
+    call.get_size();
+    CHECK(encode(call.transition) == encode("abc"s));
 }
 
 TEST_CASE("a transition's own get_size wins, and a member's serves where nothing else does") {

@@ -17,7 +17,7 @@ struct Command {
     std::string_view view;
     std::span<const int> numbers;
     char letters[4];
-    std::vector<std::monostate> nothing;
+    std::vector<std::pair<std::monostate, std::tuple<>>> nothing;
 #endif
 };
 
