@@ -75,8 +75,8 @@ struct SizedOwnFormat : OwnFormat {
 struct Counted {
     static inline int encodings = 0;
     std::string text;
-    friend void fields(Writer&, Counted&) { ++encodings; }
 };
+[[maybe_unused]] void fields(Writer&, Counted&) { ++Counted::encodings; }
 class Hidden {
  public:
     explicit Hidden(std::string text = {}) : text_(std::move(text)) {}
