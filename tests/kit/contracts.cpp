@@ -294,6 +294,14 @@ TEST_CASE("snapshots that are the state pass") {
     CHECK_MESSAGE(check.passed, check.text);
 }
 
+TEST_CASE("a report lists the transitions before the snapshot first") {
+    using Step = little_raft::testing::detail::SnapshotStep<little_raft::testing::detail::Command>;
+    CHECK(little_raft::testing::detail::show_steps<DigestTest>(
+              {{Step::after, {1}}, {Step::other, {2}}, {Step::before, {3}}, {Step::before, {4}}}) ==
+          "    before the snapshot: 3\n    before the snapshot: 4\n"
+          "    before set_snapshot: 2\n    after the snapshot: 1\n");
+}
+
 TEST_CASE("snapshots that are not are caught") {
     Check check = with(Flaw::merges, [] { return check_snapshots<Sound>(); });
     caught(check, "that already has a state does not restore");

@@ -245,12 +245,13 @@ std::string any_snapshot_fault(const std::vector<SnapshotStep<typename SubjectTr
 
 template <class S>
 std::string show_steps(const std::vector<SnapshotStep<typename SubjectTraits<S>::T>>& steps) {
+    using Step = SnapshotStep<typename SubjectTraits<S>::T>;
     static constexpr const char* names[] = {
         "before the snapshot: ", "after the snapshot: ", "before set_snapshot: "};
     std::string text;
-    for (const auto& step : steps)
-        text +=
-            std::string("    ") + names[step.part] + SubjectTraits<S>::show(step.transition) + "\n";
+    for (const auto part : {Step::before, Step::other, Step::after})
+        for (const auto& transition : detail::transitions_of(steps, part))
+            text += std::string("    ") + names[part] + SubjectTraits<S>::show(transition) + "\n";
     return steps.empty() ? "    (none)\n" : text;
 }
 
