@@ -54,6 +54,7 @@ struct Order {
     int amount = 0;
     int connection = 0;  // It has no effect on the state.
     std::uint64_t get_id() const { return id; }
+    std::uint64_t get_size() const { return 0; }
 };
 
 void fields(auto& bytes, Order& order) {
@@ -242,6 +243,13 @@ Check check_wire(Twist chosen, std::uint64_t rounds = 20) {
     return check_cluster<BankTest, Wire>({&one, &two}, [] {}, {.rounds = rounds});
 }
 
+Check check_wire_with(const lr::Options<Bank>& options, Twist chosen) {
+    twist = chosen;
+    Wire one, two{&one};
+    one.other = &two;
+    return check_cluster<BankTest, Wire>({&one, &two}, [] {}, options, {.rounds = 5});
+}
+
 SimulationResult check_bank(Twist chosen, std::uint64_t schedules = 200, bool shrinks = false) {
     twist = chosen;
     applications = 0;
@@ -356,6 +364,27 @@ TEST_CASE("a transport's size limit causes only a warning") {
     warns(check_wire(Twist::loses_large_appends), "a short read");
     warns(check_wire(Twist::throws_for_large_appends), "append_bytes_max");
     warns(check_wire(Twist::receiver_throws_for_large_appends), "append_bytes_max");
+}
+
+TEST_CASE("a transport fails if it loses messages that the given Options allow") {
+    const lr::Options<Bank> small{
+        .snapshot_chunk_bytes = 8'000, .append_bytes_max = 8'000, .transition_bytes_max = 8'000};
+    const auto raised = [&](std::uint64_t lr::Options<Bank>::*option) {
+        lr::Options<Bank> options = small;
+        options.*option = 64'000;
+        return options;
+    };
+    for (const Twist limit : {Twist::loses_large_chunks, Twist::loses_large_appends})
+        passes_silently(check_wire_with(small, limit));
+    const auto appends = raised(&lr::Options<Bank>::append_bytes_max);
+    const auto chunks = raised(&lr::Options<Bank>::snapshot_chunk_bytes);
+    const auto transitions = raised(&lr::Options<Bank>::transition_bytes_max);
+    fails(check_wire_with(appends, Twist::loses_large_appends), "append_bytes_max allows");
+    fails(check_wire_with(appends, Twist::throws_for_large_appends), "append_bytes_max allows");
+    fails(check_wire_with(chunks, Twist::loses_large_chunks), "snapshot_chunk_bytes allows");
+    fails(check_wire_with(chunks, Twist::loses_large_chunks), "a short read");
+    fails(check_wire_with(transitions, Twist::loses_large_chunks), "transition_bytes_max allows");
+    passes_silently(check_wire_with(transitions, Twist::none));
 }
 
 TEST_CASE("a transport that loses or repeats messages systematically fails") {

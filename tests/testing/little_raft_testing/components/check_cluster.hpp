@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -19,6 +20,11 @@ namespace little_raft::testing {
 
 namespace detail {
 
+/// The limits in a user's Options that bound the size of a message.
+struct MessageLimits {
+    std::uint64_t append_bytes = 0, chunk_bytes = 0, transition_bytes = 0;
+};
+
 /// Sends messages through a transport, and keeps account of what arrives.
 template <class S, class C, class Settle>
 class TransportTrial {
@@ -26,7 +32,7 @@ class TransportTrial {
     TransportTrial(const std::vector<C*>& endpoints, Settle& settle, ContractSettings settings)
         : endpoints_(endpoints), settle_(settle), settings_(settings), random_(settings.seed) {}
 
-    Check run() {
+    Check run(std::optional<MessageLimits> limits) {
         for (std::uint64_t round = 0; round < settings_.rounds && fault_.empty(); ++round) {
             const std::size_t first = sent_.size();
             for (std::uint64_t left = 1 + random_.below(settings_.length); left > 0; --left)
@@ -40,7 +46,8 @@ class TransportTrial {
         if (fault_.empty()) find_dead_kind();
         std::string text = std::to_string(sent_.size()) + " messages sent, " +
                            std::to_string(received_) + " received";
-        if (fault_.empty()) warn_of_large_messages(text);
+        if (fault_.empty() && limits) find_lost_size(*limits);
+        if (fault_.empty() && !limits) warn_of_large_messages(text);
         return {fault_.empty(), fault_.empty() ? text : fault_};
     }
 
@@ -49,6 +56,10 @@ class TransportTrial {
     using Message = typename Traits::Message;
     using Append = AppendEntries<typename Traits::T, typename Traits::Config>;
     using Chunk = InstallSnapshot<typename Traits::D, typename Traits::Config>;
+    static constexpr bool has_chunks = little_raft::detail::ByteString<typename Traits::D>;
+    static constexpr const char* short_read_hint =
+        "If the transport has no size limit, the cause may be a short read: one read from a stream "
+        "can return only part of a message.";
 
     struct Sent {
         Message message;
@@ -78,9 +89,11 @@ class TransportTrial {
     }
 
     /// Lets the transport work until the messages from `first` on have arrived, or seem lost.
-    void await_from(std::size_t first) {
-        constexpr int polls_max = 20;
-        for (int poll = 0; poll < polls_max && fault_.empty() && first < sent_.size(); ++poll) {
+    /// A stream needs more calls of `settle` for a message of many `bytes`.
+    void await_from(std::size_t first, std::uint64_t bytes = 0) {
+        const std::uint64_t polls_max = 20 + bytes / (64 * 1024);
+        for (std::uint64_t poll = 0; poll < polls_max && fault_.empty() && first < sent_.size();
+             ++poll) {
             settle_();
             for (std::size_t at = 0; at < endpoints_.size(); ++at)
                 for (const Message& message : endpoints_[at]->receive_messages())
@@ -174,6 +187,27 @@ class TransportTrial {
         }
     }
 
+    void find_lost_size(const MessageLimits& limits) {
+        if (!carries_entries(limits.append_bytes))
+            return report_lost("append_bytes_max", limits.append_bytes);
+        if (!carries_chunk(limits.chunk_bytes))
+            return report_lost("snapshot_chunk_bytes", limits.chunk_bytes);
+        if (!Traits::has_sizes || limits.transition_bytes <= limits.append_bytes) return;
+        // The kit cannot make one transition of a given size, so it sends as many bytes otherwise.
+        if (!(has_chunks ? carries_chunk(limits.transition_bytes)
+                         : carries_entries(limits.transition_bytes)))
+            report_lost("transition_bytes_max", limits.transition_bytes);
+    }
+
+    void report_lost(const std::string& option, std::uint64_t bytes) {
+        if (!fault_.empty()) return;
+        fault_ = "The transport loses messages with " + std::to_string(bytes) +
+                 " bytes of content, which Options::" + option +
+                 " allows, so a follower may never catch up. If the transport has a size limit, "
+                 "set that option to at most half of it. " +
+                 short_read_hint + '\n';
+    }
+
     /// Tries the largest messages that a replica with default options sends.
     void warn_of_large_messages(std::string& text) {
         const Options<DigestMachine> usual;
@@ -183,23 +217,33 @@ class TransportTrial {
                suits(std::min<std::uint64_t>(lost, usual.append_bytes_max), lost))
             lost *= 2;
         if (!fault_.empty()) return;
-        add_warning(text,
-                    "the transport loses large messages (" + std::to_string(lost / 1024) +
-                        " KiB of content), so a follower may never catch up. Set "
-                        "Options::snapshot_chunk_bytes and Options::append_bytes_max to at most "
-                        "half of that, give the transition a get_size, and reject larger "
-                        "transitions. If the transport has no size limit, the cause may be a short "
-                        "read: one read from a stream can return only part of a message.");
+        add_warning(
+            text,
+            "the transport loses large messages (" + std::to_string(lost / 1024) +
+                " KiB of content), so a follower may never catch up. Set "
+                "Options::snapshot_chunk_bytes and Options::append_bytes_max to at most "
+                "half of that, and Options::transition_bytes_max as well. Pass your Options to "
+                "check_cluster to have them checked. " +
+                short_read_hint);
     }
 
     /// Whether the transport carries the largest messages that these limits allow.
-    bool suits(std::uint64_t append_bytes, [[maybe_unused]] std::uint64_t chunk_bytes) {
-        if constexpr (little_raft::detail::ByteString<typename Traits::D>) {
+    bool suits(std::uint64_t append_bytes, std::uint64_t chunk_bytes) {
+        return carries_chunk(chunk_bytes) && carries_entries(append_bytes);
+    }
+
+    bool carries_chunk([[maybe_unused]] std::uint64_t bytes) {
+        if constexpr (has_chunks) {
             Chunk chunk{};
-            chunk.data = draw_bytes<typename Traits::D>(random_, chunk_bytes);
-            if (!carries({{}, {}, {}, chunk})) return false;
+            chunk.data = draw_bytes<typename Traits::D>(random_, bytes);
+            return carries({{}, {}, {}, chunk}, bytes);
+        } else {
+            return true;
         }
-        return carries({{}, {}, {}, full_append(append_bytes)});
+    }
+
+    bool carries_entries(std::uint64_t bytes) {
+        return carries({{}, {}, {}, full_append(bytes)}, bytes);
     }
 
     Append full_append(std::uint64_t bytes_max) {
@@ -214,14 +258,14 @@ class TransportTrial {
         }
     }
 
-    bool carries(const Message& message) {
+    bool carries(const Message& message, std::uint64_t bytes = 0) {
         constexpr int attempts = 10;
         const auto first = static_cast<std::ptrdiff_t>(sent_.size());
         auto has_arrived = [](const Sent& sent) { return sent.arrived; };
         for (int attempt = 0; attempt < attempts && fault_.empty(); ++attempt) {
             const auto exchange = [&] {
                 send(message);
-                await_from(sent_.size() - 1);
+                await_from(sent_.size() - 1, bytes);
             };
             if (thrown_by(exchange)) return false;  // A size limit may take this form too.
             if (std::any_of(sent_.begin() + first, sent_.end(), has_arrived)) return true;
@@ -241,6 +285,16 @@ class TransportTrial {
     std::string fault_;
 };
 
+template <class S, class C, class Settle>
+Check check_transport(const std::vector<C*>& endpoints, Settle& settle, ContractSettings settings,
+                      std::optional<MessageLimits> limits) {
+    SubjectTraits<S>::check();
+    static_assert(Cluster<C, typename S::Machine, typename SubjectTraits<S>::Config>,
+                  "little_raft: the endpoints of check_cluster must satisfy the Cluster concept");
+    if (endpoints.size() < 2) return {false, "check_cluster needs at least two endpoints"};
+    return TransportTrial<S, C, Settle>(endpoints, settle, settings).run(limits);
+}
+
 }  // namespace detail
 
 /// Messages must arrive whole and at the right replica, if they arrive. `endpoints[i]` is the
@@ -251,11 +305,17 @@ class TransportTrial {
 template <class S, class C, class Settle>
 Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
                     ContractSettings settings = {}) {
-    detail::SubjectTraits<S>::check();
-    static_assert(Cluster<C, typename S::Machine, typename detail::SubjectTraits<S>::Config>,
-                  "little_raft: the endpoints of check_cluster must satisfy the Cluster concept");
-    if (endpoints.size() < 2) return {false, "check_cluster needs at least two endpoints"};
-    return detail::TransportTrial<S, C, Settle>(endpoints, settle, settings).run();
+    return detail::check_transport<S>(endpoints, settle, settings, std::nullopt);
+}
+
+/// Like the function above, but fails if the transport loses messages of a size that `options`
+/// allow. Pass the Options that your replicas have.
+template <class S, class C, class Settle, class M>
+Check check_cluster(const std::vector<C*>& endpoints, Settle settle, const Options<M>& options,
+                    ContractSettings settings = {}) {
+    const detail::MessageLimits limits{options.append_bytes_max, options.snapshot_chunk_bytes,
+                                       options.transition_bytes_max};
+    return detail::check_transport<S>(endpoints, settle, settings, limits);
 }
 
 }  // namespace little_raft::testing
