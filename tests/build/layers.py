@@ -22,7 +22,7 @@ ENGINE = stack(NODE / "engine", """calls/time_slice.hpp state snapshots state_ke
 TESTING = stack(NODE / "testing", "common subject environment schedules world steps machine_checks records test_cluster .")
 KIT_FOR_NODE = stack(KIT, "util values")
 STACKS = {
-    KIT: KIT_FOR_NODE + stack(KIT, "model components invariants simulator report search ."),
+    KIT: KIT_FOR_NODE + stack(KIT, "model components invariants simulator report search handler ."),
     NODE: PARTS + stack(NODE, "api adapters") + ENGINE + stack(NODE, "service") + KIT_FOR_NODE + TESTING,
     KV: PARTS + stack(KV, "base store lua machine legacy net config server"),
 }

@@ -15,6 +15,7 @@
 
 #include "little_raft_testing/components/contracts.hpp"
 #include "little_raft_testing/components/memory_disk.hpp"
+#include "little_raft_testing/handler/check_handler.hpp"
 #include "little_raft_testing/invariants/history.hpp"
 #include "little_raft_testing/invariants/invariants.hpp"
 #include "little_raft_testing/invariants/linearizability.hpp"

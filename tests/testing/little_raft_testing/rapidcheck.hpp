@@ -19,6 +19,7 @@
 #include <ostream>
 #include <string>
 
+#include "handler/check_handler.hpp"
 #include "search/rapidcheck_cases.hpp"
 #include "search/swarm.hpp"
 
