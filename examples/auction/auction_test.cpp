@@ -1,6 +1,7 @@
-// Checks the auction's state machine, snapshots, encoding and transport with the test kit.
+// Checks the auction's state machine, snapshots, encoding, transport and request handler.
 #include <little_raft_testing.hpp>
 
+#include "clients.hpp"
 #include "network.hpp"
 
 using namespace little_raft::testing;
@@ -18,6 +19,22 @@ struct AuctionTest : Subject<Machine> {
     static std::optional<Message> decode(std::string_view bytes) {
         return lr::decode<Message>(bytes);
     }
+
+    // A client asks for the highest bid, or places a numbered one.
+    using Reply = std::string;
+    static std::string request(Random& random, std::uint64_t client, std::uint64_t sequence) {
+        if (random.one_in(3)) return "vase";
+        return "vase " + std::to_string(sequence * 10 + random.below(30)) + " " +
+               std::to_string(client) + " " + std::to_string(sequence);
+    }
+    static void handle(Machine& auction, const std::string& line, HandlerCall<Reply> call) {
+        handle_line(auction, line, call.reply);
+    }
+    static lr::RaftCallOutcome outcome(const Reply& reply) {
+        using enum lr::RaftCallOutcome;
+        if (reply.starts_with("no effect")) return no_effect;
+        return reply.starts_with("outcome unknown") ? unknown : answered;
+    }
 };
 
 void expect(const auto& result) { require(result.passed, result.text.c_str()); }
@@ -27,6 +44,8 @@ int main() {
     expect(check_snapshots<AuctionTest>());
     expect(check_serialization<AuctionTest>());
     Network first({1}), second({2});
-    expect(check_cluster<AuctionTest, Network>({&first, &second}, [] {}));
+    expect(check_cluster<AuctionTest, Network>(
+        {&first, &second}, [] {}, Network::options));
     expect(check<AuctionTest>(Settings::from_environment({.schedules = 100})));
+    expect(check_handler<AuctionTest>(Settings::from_environment({.schedules = 200})));
 }

@@ -5,11 +5,9 @@
 
 #include "auction.hpp"
 
-void serve(auto& auction, const std::string& line) {
+// Gives the reply to `print`, at once or later. Returns false if the line is not a valid request.
+bool handle_line(auto& auction, const std::string& line, auto print) {
     constexpr std::chrono::seconds timeout{5};
-    auto print = [line](const std::string& text) {
-        std::cout << line << ": " << text << std::endl;
-    };
     auto reply = [print](lr::RaftCallStatus status, const std::string* answer) {
         print(answer ? *answer : status.text());
     };
@@ -36,7 +34,16 @@ void serve(auto& auction, const std::string& line) {
     } else if (ends_with(request.client.value, request.sequence)) {
         auction.submit(request, bid, timeout, reply);
     } else {
-        std::cout << "expected /open or ITEM [AMOUNT [CLIENT SEQUENCE]], in at most 1,000 bytes"
-                  << std::endl;
+        return false;
     }
+    return true;
+}
+
+void serve(auto& auction, const std::string& line) {
+    auto print = [line](const std::string& text) {
+        std::cout << line << ": " << text << std::endl;
+    };
+    if (handle_line(auction, line, print)) return;
+    std::cout << "expected /open or ITEM [AMOUNT [CLIENT SEQUENCE]], in at most 1,000 bytes"
+              << std::endl;
 }

@@ -18,8 +18,10 @@ struct Socket {
 
 struct Network {
     // A Linux socket holds about 200 kB. With larger messages, a follower would never catch up.
-    static constexpr lr::Options<Machine> options{
-        .snapshot_chunk_bytes = 32'000, .append_bytes_max = 32'000, .inflight_bytes_max = 128'000};
+    static constexpr lr::Options<Machine> options{.snapshot_chunk_bytes = 32'000,
+                                                  .append_bytes_max = 32'000,
+                                                  .inflight_bytes_max = 128'000,
+                                                  .transition_bytes_max = 32'000};
 
     explicit Network(lr::ReplicaId id) {
         sockaddr_un own = address_of(id);
