@@ -29,6 +29,7 @@ struct ClientHistory {
         std::size_t replica = 0;
         Duration time{};
         bool is_awaited = true;  ///< Whether its reply would reach a client that waits for it.
+        Status status = {};      ///< Of its replica, when it arrived.
         std::optional<Reply> reply = {};
         Prompt replied_on = Prompt::request;
         std::size_t replies = 0, reads = 0;

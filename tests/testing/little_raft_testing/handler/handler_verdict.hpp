@@ -70,8 +70,7 @@ class HandlerVerdict {
 
     HandlerFinding unexplained(const Request* culprit) const {
         std::optional<std::string> cause = culprit ? cause_in(*culprit) : std::nullopt;
-        if (!cause && culprit && culprit->total(&Attempt::reads) == 0 &&
-            culprit->answered_by->writes.empty())
+        if (!cause && culprit && culprit->answered_by->replied_on == Prompt::request)
             cause =
                 "the handler replies from its replica's local state or from a cache, which can be "
                 "stale even on a leader. Call read(), and use the state that its callback gets.";

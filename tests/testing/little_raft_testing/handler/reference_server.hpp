@@ -28,11 +28,12 @@ class ReferenceServer {
     const std::vector<T>& log() const { return log_; }
     const typename S::Machine& state() const { return server_.machine(); }
 
-    /// Handles the attempt's request with the attempt's time and replica id, and returns the reply.
+    /// Handles the attempt's request as a leader, with the attempt's time, and returns the reply.
     std::optional<Reply> serve(const typename ClientHistory<S>::Attempt& attempt) {
         constexpr int rounds_max = 100;
-        Status status;
-        status.leader = status.id = id_of(attempt.replica);
+        Status status = attempt.status;
+        status.leader = status.id;
+        status.fault.reset();
         status.role = Role::leader;
         reply_.reset();
         server_.handle(attempt.request->content, status, attempt.time,

@@ -58,7 +58,8 @@ class ServedCluster {
         catch_up();
         if (!runs(i)) return;
         prompt_ = Prompt::request;
-        hosts_[i].server->handle(attempt.request->content, simulator_.status(i), attempt.time,
+        attempt.status = simulator_.status(i);
+        hosts_[i].server->handle(attempt.request->content, attempt.status, attempt.time,
                                  [this, &attempt](const typename S::Reply& reply) {
                                      history_.add_reply(attempt, reply, prompt_);
                                  });
