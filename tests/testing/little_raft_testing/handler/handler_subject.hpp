@@ -32,7 +32,7 @@ struct HandlerCall {
     std::function<void(Reply)> reply;  ///< Sends the reply. Call it at most once.
     Status status;                     ///< The replica's status when the request arrived.
     Time now;                          ///< The simulated time at which the request arrived.
-    std::chrono::system_clock::time_point wall_time;  ///< The same moment as a time of day.
+    std::chrono::system_clock::time_point wall_time;  ///< The arrival as a time of day.
 };
 
 namespace detail {
@@ -83,6 +83,7 @@ concept ComparesReplies = requires(const typename S::Reply& reply) {
     requires ShowsDifferences<std::decay_t<decltype(detail::compared_part<S>(reply))>>;
 };
 
+/// As in little_raft.hpp, a mistake is a function that does not compile when it is called.
 #define LITTLE_RAFT_HANDLER_MISTAKE(text) \
     [](auto... none) { static_assert(sizeof...(none) > 0, "little_raft: " text); }
 
@@ -126,8 +127,7 @@ constexpr auto mistake_in_handler() {
 
 #undef LITTLE_RAFT_HANDLER_MISTAKE
 
-/// `passes` says whether the subject suits check_handler, and `explain()` reports its first
-/// mistake.
+/// `passes` says whether the subject is correct, and `explain()` reports its first mistake.
 template <class S>
 using HandlerCheck = little_raft::detail::Verdict<decltype(mistake_in_handler<S>())>;
 
