@@ -73,7 +73,7 @@ void fails(const Check& check, const std::string& words) {
 
 TEST_CASE_TEMPLATE("clusters of such machines break no law", S, DatabaseTest, StreamingTest) {
     // From 1,000 schedules on, each kind of restart and of overtaking must have happened.
-    SimulationResult result = check<S>(Settings::from_environment({.schedules = 1'000 / one_in}));
+    SimulationResult result = check<S>(Settings::from_environment({.schedules = 2'000 / one_in}));
     CHECK_MESSAGE(result.passed, result.text);
 }
 
