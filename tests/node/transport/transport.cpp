@@ -566,6 +566,14 @@ TEST_CASE("transport_logs_the_events_of_its_replica") {
     CHECK(one.log.lines == Texts{"an_event (replica 2): a reason", "an_event: a reason"});
 }
 
+TEST_CASE("transport_passes_the_events_of_its_replica_to_the_program") {
+    FirstReplica one;
+    Texts names;
+    one.transport.on_raft_event = [&](const RaftEvent& event) { names.emplace_back(event.name); };
+    one.transport.register_raft_event({"commit_contradicted", "a reason", ReplicaId{2}, {}});
+    CHECK(names == Texts{"commit_contradicted"});
+}
+
 TEST_CASE("transport_logs_snapshots_in_each_direction") {
     FirstReplica one;
     one.outgoing(2);
