@@ -13,9 +13,10 @@ KIT = ROOT / "tests/testing"
 
 IN_THE_MANUAL = """
     Bounds Case Check Configuration ContractSettings Event Exploration Explorer HandlerCall InjectedFaults Law Linearizability
-    MemoryDisk Operation Random ScheduleStep Settings Simulator Step StorageSettings Subject Verdict check check_cluster check_handler
-    check_linearizability check_machine check_pending check_restarts check_restarts_on_memory_disk check_serialization
-    check_snapshots check_storage check_storage_on_memory_disk check_with_rapidcheck repeat replay simulation_cases
+    MemoryDisk Operation Random ScheduleStep Settings Simulator Step StorageSettings Subject Verdict check check_cluster
+    check_handler check_linearizability check_machine check_pending check_restarts check_restarts_on_memory_disk
+    check_serialization check_snapshots check_storage check_storage_on_memory_disk check_with_rapidcheck repeat replay
+    simulation_cases
 """
 IN_THEIR_SIGNATURES = "ClientCall SimulationCoverage Failure LinearizabilityLimits SimulationResult Schedule TransitionChoice"
 # A ready-made subject, the function that rapidcheck looks up, and the internal namespaces.

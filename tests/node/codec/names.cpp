@@ -1,9 +1,8 @@
 // The names of fields and enumerators, and which changes of them show that values would shift.
-#include "little_raft/node/codec/reflection.hpp"
-
 #include <doctest/doctest.h>
 
 #include "little_raft/node/codec/answer_signature.hpp"
+#include "little_raft/node/codec/reflection.hpp"
 
 namespace {
 
