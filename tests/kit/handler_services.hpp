@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <deque>
 #include <map>
 #include <stdexcept>
 #include <string>
@@ -19,7 +20,7 @@ using lr::testing::HandlerCall;
 using lr::testing::Random;
 using lr::testing::Subject;
 
-inline constexpr std::chrono::seconds timeout{2};
+inline std::chrono::milliseconds timeout{2'000};
 
 // ----- A bank with sessions, which stamps its commands and redirects to the leader ---------------
 
@@ -36,8 +37,13 @@ enum class Mistake {
     retries_without_id,
     replies_twice,
     throws,
+    denies_lost_leadership,
+    caches_refusals,
+    numbers_payments,
+    replies_from_state,
 };
 inline Mistake mistake = Mistake::none;
+inline bool pays_in_turn = false;  // Not a mistake.
 
 template <bool has_identity>
 struct StampedPayment {
@@ -45,10 +51,8 @@ struct StampedPayment {
     int amount = 0;
     std::int64_t second = 0;
     bool is_checked = false;
+    std::uint64_t reference = 0;
     auto get_raft_identity() const requires has_identity { return std::tie(account, amount); }
-    friend void fields(auto& bytes, StampedPayment& payment) {
-        bytes(payment.account, payment.amount, payment.second, payment.is_checked);
-    }
 };
 
 template <class Payment>
@@ -59,12 +63,14 @@ struct BankOf {
         if (!payment.is_checked && balance + payment.amount < 0) return "insufficient funds";
         balance += payment.amount;
         changed = payment.second;
+        last_reference = payment.reference;
         return "paid at " + std::to_string(changed);
     }
     int balance(int account) const {
         return accounts.contains(account) ? accounts.at(account).first : 0;
     }
     std::map<int, std::pair<int, std::int64_t>> accounts;
+    std::uint64_t last_reference = 0;
 };
 
 template <bool has_identity>
@@ -84,7 +90,7 @@ struct StampingTest : Subject<lr::ExactlyOnceMachine<BankOf<StampedPayment<has_i
     };
     using Call = HandlerCall<Reply>;
 
-    static auto state(const Bank& bank) { return bank.accounts; }
+    static auto state(const Bank& bank) { return std::tie(bank.accounts, bank.last_reference); }
     static Request request(Random& random, std::uint64_t client, std::uint64_t sequence) {
         const int amount = random.one_in(3) ? 0 : int(random.below(20)) - 10;
         return {{{client}, sequence}, int(random.below(2)), amount};
@@ -104,6 +110,10 @@ struct StampingTest : Subject<lr::ExactlyOnceMachine<BankOf<StampedPayment<has_i
         }
         const auto now = std::chrono::floor<std::chrono::seconds>(call.wall_time);
         Payment payment{request.account, request.amount, now.time_since_epoch().count()};
+        payment.reference = mistake == Mistake::numbers_payments ? ++payments_ : call.random;
+        if (mistake == Mistake::caches_refusals)
+            return pay_unless_refused(bank, request.id, payment, call);
+        if (pays_in_turn) return pay_in_turn(bank, request.id, payment, call);
         if (mistake != Mistake::decides_by_read) return pay(bank, request.id, payment, call);
         payment.is_checked = true;
         bank.read(timeout, [=, &bank](lr::RaftCallStatus status, const Bank* state) {
@@ -117,6 +127,9 @@ struct StampingTest : Subject<lr::ExactlyOnceMachine<BankOf<StampedPayment<has_i
  private:
     static Reply failure(const lr::RaftCallStatus& status) {
         if (mistake == Mistake::failure_is_final) return {200, "failed"};
+        if (mistake == Mistake::denies_lost_leadership &&
+            status.reason == lr::RaftCallReason::leader_changed)
+            return {503, "try again"};
         const bool is_unknown =
             status == RaftCallOutcome::unknown && mistake != Mistake::denies_unknown_outcome;
         return {is_unknown ? 504 : 503, is_unknown ? status.text() : "try again"};
@@ -136,8 +149,31 @@ struct StampingTest : Subject<lr::ExactlyOnceMachine<BankOf<StampedPayment<has_i
                 status.reason == lr::RaftCallReason::timed_out)
                 return bank.submit(payment, timeout,
                                    [=](auto, const std::string* second) { tell(status, second); });
+            if (answer && mistake == Mistake::replies_from_state)
+                return call.reply({200, std::to_string(bank.machine().balance(payment.account))});
             tell(status, answer);
         });
+    }
+
+    void pay_unless_refused(Machine& bank, lr::RaftRequestId id, const Payment& payment,
+                            Call call) {
+        if (has_refused_) return call.reply({503, "try again"});
+        call.reply = [this, reply = call.reply](const Reply& given) {
+            has_refused_ = given.code != 200;
+            reply(given);
+        };
+        pay(bank, id, payment, call);
+    }
+
+    /// Each payment begins when the one before it has its reply.
+    void pay_in_turn(Machine& bank, lr::RaftRequestId id, const Payment& payment, Call call) {
+        call.reply = [this, reply = call.reply](const Reply& given) {
+            reply(given);
+            turns_.pop_front();
+            if (!turns_.empty()) std::function(turns_.front())();
+        };
+        turns_.emplace_back([=, &bank] { pay(bank, id, payment, call); });
+        if (turns_.size() == 1) std::function(turns_.front())();
     }
 
     void tell_balance(Machine& bank, int account, const Call& call) {
@@ -157,6 +193,9 @@ struct StampingTest : Subject<lr::ExactlyOnceMachine<BankOf<StampedPayment<has_i
     }
 
     std::map<int, int> cache_;
+    std::uint64_t payments_ = 0;
+    bool has_refused_ = false;
+    std::deque<std::function<void()>> turns_;
 };
 using BankTest = StampingTest<true>;
 

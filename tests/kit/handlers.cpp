@@ -44,6 +44,22 @@ TEST_CASE("correct handlers pass") {
     passes<CounterTest>(settings);
 }
 
+TEST_CASE("a handler may keep requests waiting, and may have a very short timeout") {
+    mistake = Mistake::none;
+    pays_in_turn = true;
+    passes<BankTest>({.schedules = 60});
+    pays_in_turn = false;
+    const auto usual = std::exchange(timeout, std::chrono::milliseconds(5));
+    passes<BankTest>({.schedules = 20});
+    timeout = usual;
+}
+
+TEST_CASE("a call times out even if its timeout is longer than a schedule") {
+    const auto usual = std::exchange(timeout, std::chrono::hours(1));
+    fails(check_bank(Mistake::retries_without_id), "applied twice");
+    timeout = usual;
+}
+
 TEST_CASE("a read of the local state fails") {
     fails(check_bank(Mistake::reads_local_state), "Call read()");
     fails(check_bank(Mistake::caches_balances), "from a cache");
@@ -63,6 +79,7 @@ TEST_CASE("a dropped request id fails") {
 
 TEST_CASE("an unknown outcome that is reported as no effect fails") {
     fails(check_bank(Mistake::denies_unknown_outcome), "reports an unknown outcome as no effect");
+    fails(check_bank(Mistake::denies_lost_leadership), "reports an unknown outcome as no effect");
 }
 
 TEST_CASE("a time stamp without get_raft_identity fails") {
@@ -76,6 +93,9 @@ TEST_CASE("other mistakes in a handler fail") {
     fails(check_bank(Mistake::retries_without_id), "applied twice");
     fails(check_bank(Mistake::replies_twice), "two replies");
     fails(check_bank(Mistake::throws), "no such route");
+    fails(check_bank(Mistake::caches_refusals), "gets no final reply");
+    fails(check_bank(Mistake::replies_from_state), "Without faults, request");
+    fails(check_bank(Mistake::numbers_payments), "that the reference cannot repeat");
 }
 
 TEST_CASE("a failure repeats with the settings that its report names") {

@@ -43,6 +43,7 @@ enum class Twist {
     keeps_inbox,
     keeps_last_message,
     rejects_huge_terms,
+    streams_slowly,
 } twist = Twist::none;
 
 int applications = 0;
@@ -189,9 +190,11 @@ struct Wire {
             throw std::length_error("the message is too long");
         if (twist == Twist::rejects_huge_terms && mail.term.value >> 62 != 0) return;
         if (twist == Twist::keeps_last_message) other->inbox.clear();
+        if (twist == Twist::streams_slowly) other->calls_to_wait += bytes.size() / (64 * 1024);
         if (auto decoded = BankTest::decode(bytes)) other->inbox.push_back(*decoded);
     }
     std::vector<Mail> receive_messages() {
+        if (calls_to_wait > 0 && --calls_to_wait > 0) return {};
         auto received = twist == Twist::keeps_inbox ? inbox : std::exchange(inbox, {});
         for (const Mail& mail : received) {
             const auto* append = std::get_if<lr::AppendEntries<Order>>(&mail.body);
@@ -205,6 +208,7 @@ struct Wire {
     bool halt() const { return false; }
     Wire* other = nullptr;
     std::vector<Mail> inbox = {};
+    std::size_t calls_to_wait = 0;
 };
 
 struct Till {
@@ -385,6 +389,7 @@ TEST_CASE("a transport fails if it loses messages that the given Options allow")
     fails(check_wire_with(chunks, Twist::loses_large_chunks), "a short read");
     fails(check_wire_with(transitions, Twist::loses_large_chunks), "transition_bytes_max allows");
     passes_silently(check_wire_with(transitions, Twist::none));
+    passes_silently(check_wire_with({.transition_bytes_max = 2'000'000}, Twist::streams_slowly));
 }
 
 TEST_CASE("a transport that loses or repeats messages systematically fails") {

@@ -195,7 +195,7 @@ class TransportTrial {
         if (!Traits::has_sizes || limits.transition_bytes <= limits.append_bytes) return;
         // The kit cannot make one transition of a given size, so it sends as many bytes otherwise.
         if (!(has_chunks ? carries_chunk(limits.transition_bytes)
-                         : carries_entries(limits.transition_bytes)))
+                         : carries_encoded(limits.transition_bytes)))
             report_lost("transition_bytes_max", limits.transition_bytes);
     }
 
@@ -204,7 +204,7 @@ class TransportTrial {
         fault_ = "The transport loses messages with " + std::to_string(bytes) +
                  " bytes of content, which Options::" + option +
                  " allows, so a follower may never catch up. If the transport has a size limit, "
-                 "set that option to at most half of it. " +
+                 "set that option to at most half of it. If it is slow, let settle wait longer. " +
                  short_read_hint + '\n';
     }
 
@@ -244,6 +244,16 @@ class TransportTrial {
 
     bool carries_entries(std::uint64_t bytes) {
         return carries({{}, {}, {}, full_append(bytes)}, bytes);
+    }
+
+    /// Small entries take fewer bytes in a message than they count for, so there must be more.
+    bool carries_encoded(std::uint64_t bytes) {
+        if constexpr (Traits::encodes) {
+            constexpr std::uint64_t sample = 64 * 1024;
+            const std::uint64_t encoded = Traits::encode({{}, {}, {}, full_append(sample)}).size();
+            bytes = bytes * sample / std::clamp(encoded, sample / 8, sample);
+        }
+        return carries_entries(bytes);
     }
 
     Append full_append(std::uint64_t bytes_max) {
@@ -309,12 +319,15 @@ Check check_cluster(const std::vector<C*>& endpoints, Settle settle,
 }
 
 /// Like the function above, but fails if the transport loses messages of a size that `options`
-/// allow. Pass the Options that your replicas have.
+/// allow, up to 64 MiB. Pass the Options that your replicas have.
 template <class S, class C, class Settle, class M>
 Check check_cluster(const std::vector<C*>& endpoints, Settle settle, const Options<M>& options,
                     ContractSettings settings = {}) {
-    const detail::MessageLimits limits{options.append_bytes_max, options.snapshot_chunk_bytes,
-                                       options.transition_bytes_max};
+    constexpr std::uint64_t tried_max = 64 * 1024 * 1024;
+    const detail::MessageLimits limits{
+        std::min<std::uint64_t>(options.append_bytes_max, tried_max),
+        std::min<std::uint64_t>(options.snapshot_chunk_bytes, tried_max),
+        std::min<std::uint64_t>(options.transition_bytes_max, tried_max)};
     return detail::check_transport<S>(endpoints, settle, settings, limits);
 }
 

@@ -28,6 +28,7 @@ struct HandlerStep {
 struct HandlerCase {
     Configuration configuration;
     std::vector<HandlerStep> steps;
+    bool has_timeouts = true;  ///< Without them, calls last until their replica knows their end.
 };
 
 /// Mixes the simulator's usual steps with those of clients, and with enough ordinary operation for
@@ -50,6 +51,7 @@ inline HandlerCase draw_handler_case(std::uint64_t seed, std::uint64_t index) {
             drawn.steps.push_back({HandlerStep::cluster, {Step::run, 0, step.b}});
         if (random.one_in(16)) drawn.steps.push_back({HandlerStep::expire, step});
     }
+    drawn.has_timeouts = !random.one_in(3);
     return drawn;
 }
 
@@ -63,6 +65,7 @@ struct HandlerRun {
 template <class S>
 HandlerRun play_handler_case(const HandlerCase& played, ClientHistory<S>& history) {
     ServedCluster<S> cluster(played.configuration, history);
+    cluster.allow_timeouts(played.has_timeouts);
     RetryingClients<S> clients(history, cluster);
     const auto& failure = cluster.simulator().failure();
     for (const auto& [kind, step] : played.steps) {
@@ -87,7 +90,7 @@ HandlerRun run_handler_case(const HandlerCase& played, bool tells_story = false)
     ClientHistory<S> history;
     if (tells_story) history.story.emplace();
     if (auto error = thrown_by([&] { run = play_handler_case(played, history); }))
-        run.finding = {"the handler or the state machine failed", *error};
+        run.finding = {"it, or the state machine, throws an exception", *error};
     run.story = history.story.value_or("");
     for (const auto& request : history.requests) run.answers += request.answered_by ? 1 : 0;
     for (const auto& attempt : history.attempts) run.changes += attempt.changes;
@@ -97,16 +100,17 @@ HandlerRun run_handler_case(const HandlerCase& played, bool tells_story = false)
 template <class S>
 std::string report_handler_case(HandlerCase failed, const HandlerFinding& first, bool shrinks) {
     const auto fails = [&](const std::vector<HandlerStep>& steps) {
-        return run_handler_case<S>({failed.configuration, steps}).finding.has_value();
+        return run_handler_case<S>({failed.configuration, steps, failed.has_timeouts})
+            .finding.has_value();
     };
     if (shrinks) shrink(failed.steps, 1, fails);
     const HandlerRun run = run_handler_case<S>(failed, true);
     const HandlerFinding finding = run.finding.value_or(HandlerFinding{
         first.what,
         "the failure does not repeat, so the handler depends on a real clock, on chance or on a "
-        "global variable. Take the time from the HandlerCall."});
+        "global variable. Take the time and random numbers from the HandlerCall."});
     return "The handler fails: " + finding.what + ".\n" + (run.finding ? run.story : "") +
-           "Likely cause: " + finding.cause + '\n';
+           finding.details + "Likely cause: " + finding.cause + '\n';
 }
 
 template <class S>

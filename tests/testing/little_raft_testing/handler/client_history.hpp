@@ -30,6 +30,7 @@ struct ClientHistory {
         Duration time{};
         bool is_awaited = true;  ///< Whether its reply would reach a client that waits for it.
         Status status = {};      ///< Of its replica, when it arrived.
+        std::size_t committed_before = 0;  ///< The length of the log, when it arrived.
         std::optional<Reply> reply = {};
         Prompt replied_on = Prompt::request;
         std::size_t replies = 0, reads = 0;

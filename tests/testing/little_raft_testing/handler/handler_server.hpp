@@ -56,7 +56,8 @@ class HandlerServer {
         using Wall = std::chrono::system_clock;
         constexpr std::chrono::seconds start{1'700'000'000};
         const Wall::time_point wall_time(std::chrono::duration_cast<Wall::duration>(start + time));
-        const HandlerCall<Reply> call{std::move(reply), status, Time{} + time, wall_time};
+        const std::uint64_t random = Random(static_cast<std::uint64_t>(time.count())).next();
+        const HandlerCall<Reply> call{std::move(reply), status, Time{} + time, wall_time, random};
         Watch::call("the subject's handle()", [&] { subject_.handle(*machine_, request, call); });
     }
 

@@ -33,6 +33,7 @@ struct HandlerCall {
     Status status;                     ///< The replica's status when the request arrived.
     Time now;                          ///< The simulated time at which the request arrived.
     std::chrono::system_clock::time_point wall_time;  ///< The arrival as a time of day.
+    std::uint64_t random = 0;  ///< A random number, which is different for each attempt.
 };
 
 namespace detail {

@@ -15,6 +15,7 @@ namespace little_raft::testing::detail {
 struct HandlerFinding {
     std::string what;
     std::string cause = {};
+    std::string details = {};  ///< Whole lines.
 };
 
 template <class S>
@@ -29,9 +30,9 @@ class HandlerVerdict {
     std::optional<HandlerFinding> find(const std::vector<const Request*>& stuck) {
         for (const Attempt& attempt : history_.attempts)
             if (auto found = find_in(attempt)) return found;
-        const auto [verdict, culprit] = explain_replies(history_);
+        const auto [verdict, culprit, departure] = explain_replies(history_);
         is_decided_ = verdict != Verdict::undecided;
-        if (verdict == Verdict::not_linearizable) return unexplained(culprit);
+        if (verdict == Verdict::not_linearizable) return unexplained(culprit, departure);
         for (const Request* request : stuck) {
             if (is_refused_for_good(*request)) continue;
             return HandlerFinding{
@@ -64,11 +65,12 @@ class HandlerVerdict {
     bool is_refused_for_good(const Request& request) const {
         const Attempt& last = *request.attempts.back();
         if (!last.reply || !denies_effect<S>(*last.reply) || refusal_of(request)) return false;
-        const auto reply = ReferenceServer<S>(history_.log_up_to(history_.log.size())).serve(last);
+        const auto reply =
+            ReferenceServer<S>(history_.log_up_to(last.committed_before)).serve(last);
         return reply && denies_effect<S>(*reply);
     }
 
-    HandlerFinding unexplained(const Request* culprit) const {
+    HandlerFinding unexplained(const Request* culprit, const Departure<S>& departure) const {
         std::optional<std::string> cause = culprit ? cause_in(*culprit) : std::nullopt;
         if (!cause && culprit && culprit->answered_by->replied_on == Prompt::request)
             cause =
@@ -76,13 +78,19 @@ class HandlerVerdict {
                 "stale even on a leader. Call read(), and use the state that its callback gets.";
         for (const Request& request : history_.requests)
             if (!cause) cause = cause_in(request);
+        if (!cause && departure.has_other_transition)
+            cause =
+                "the handler puts something into the transition that the reference cannot repeat, "
+                "such as a counter, a real clock or a random number. Take such values from the "
+                "HandlerCall, or compute them in apply_transition.";
         return {culprit ? "no order of the requests explains the reply " +
                               show_with<S>(*culprit->answered_by->reply) + " to " + culprit->name()
                         : "the replicated state is not what the requests and their replies imply",
                 cause.value_or(
-                    "the handler uses state from outside the callback of read(), or keeps a "
+                    "the handler uses state other than what its callback gets, or keeps a "
                     "request's data where another request overwrites it. If replies may differ "
-                    "between correct runs, give the subject a compared().")};
+                    "between correct runs, give the subject a compared()."),
+                departure.lines};
     }
 
     std::optional<std::string> cause_in(const Request& request) const {

@@ -8,10 +8,12 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "../invariants/linearizability.hpp"
+#include "../model/machine_comparison.hpp"
 #include "client_history.hpp"
 #include "handler_server.hpp"
 
@@ -27,6 +29,7 @@ class ReferenceServer {
 
     const std::vector<T>& log() const { return log_; }
     const typename S::Machine& state() const { return server_.machine(); }
+    const std::optional<Reply>& last_reply() const { return reply_; }
 
     /// Handles the attempt's request as a leader, with the attempt's time, and returns the reply.
     std::optional<Reply> serve(const typename ClientHistory<S>::Attempt& attempt) {
@@ -63,10 +66,34 @@ class ReferenceServer {
     HandlerServer<S> server_;
 };
 
-/// Tries the order of the log: a request takes effect with its first commit, and one that has no
-/// commit sees any state between its start and its reply.
+/// Where a run departs from the reference that serves its requests in the order of the log.
 template <class S>
-bool log_order_explains(const ClientHistory<S>& history) {
+struct Departure {
+    const typename ClientHistory<S>::Request* write = nullptr;  ///< The first with another reply.
+    std::string lines = {};                                     ///< What the reference has instead.
+    bool has_other_transition = false;  ///< Whether the reference submitted something else.
+
+    void compare_transitions(const auto& committed, const auto& expected) {
+        if constexpr (ShowsDifferences<std::decay_t<decltype(committed.transition)>>)
+            if (detail::first_difference(committed.transition, expected.transition))
+                has_other_transition = true;
+    }
+
+    Departure at_reply_to(const typename ClientHistory<S>::Request& request,
+                          const ReferenceServer<S>& reference) {
+        write = &request;
+        if (reference.last_reply())
+            lines = "Without faults, " + request.name() + " gets " +
+                    show_with<S>(*reference.last_reply()) + ".\n";
+        return *this;
+    }
+};
+
+/// Tries the order of the log: a request takes effect with its first commit, and one that has no
+/// commit sees any state between its start and its reply. Returns nothing if that explains the run.
+template <class S>
+std::optional<Departure<S>> departure_from_log_order(const ClientHistory<S>& history) {
+    Departure<S> departure;
     using Request = typename ClientHistory<S>::Request;
     ReferenceServer<S> reference(history.openings);
     std::vector<const Request*> reads;
@@ -80,14 +107,20 @@ bool log_order_explains(const ClientHistory<S>& history) {
             return read->began.committed <= at && at <= read->ended.committed &&
                    reference.agrees_on(*read->answered_by);
         });
-        if (reference.log().size() > written) return false;
+        if (reference.log().size() > written) return departure;
         if (at == history.log.size()) break;
         const Request& request = *history.authors[at]->request;
         if (!served.insert(&request).second) continue;
-        if (request.answered_by && request.ended.committed <= at) return false;
-        if (!reference.agrees_on(*history.authors[at])) return false;
+        if (request.answered_by && request.ended.committed <= at) return departure;
+        const bool agrees = reference.agrees_on(*history.authors[at]);
+        if (reference.log().size() > written)
+            departure.compare_transitions(history.log[at], reference.log()[written]);
+        if (!agrees) return departure.at_reply_to(request, reference);
     }
-    return reads.empty() && SubjectTraits<S>::equal(reference.state(), history.state());
+    MachineComparison states;
+    if (!states.differ<S>(history.state(), reference.state()) && reads.empty()) return std::nullopt;
+    departure.lines = states.lines;
+    return departure;
 }
 
 /// The reference as a model for check_linearizability. The output says whether the reference agrees
@@ -133,6 +166,7 @@ struct Explanation {
     Verdict verdict;
     /// The first request whose reply is wrong, or null if at most the final state is.
     const typename ClientHistory<S>::Request* culprit = nullptr;
+    Departure<S> departure = {};
 };
 
 /// Looks for an order of the requests in which the reference agrees with the run.
@@ -140,7 +174,8 @@ template <class S>
 Explanation<S> explain_replies(const ClientHistory<S>& history) {
     const auto& authors = history.authors;
     if (std::count(authors.begin(), authors.end(), nullptr) > 0) return {Verdict::undecided};
-    if (log_order_explains(history)) return {Verdict::linearizable};
+    const auto departure = departure_from_log_order(history);
+    if (!departure) return {Verdict::linearizable};
     // A correct handler may need another order, for example if it reads through the log.
     std::vector<Operation<HandlerModel<S>>> operations;
     for (const auto& request : history.requests) {
@@ -150,7 +185,9 @@ Explanation<S> explain_replies(const ClientHistory<S>& history) {
     }
     operations.push_back({0, {&history, nullptr}, true, UINT64_MAX, UINT64_MAX});
     const Linearizability found = check_linearizability(operations, {.steps = 3'000});
-    return {found.verdict, found.culprit ? operations[*found.culprit].input.request : nullptr};
+    // The search blames the reply at which it gets stuck, which may be a correct read.
+    const auto* culprit = found.culprit ? operations[*found.culprit].input.request : nullptr;
+    return {found.verdict, departure->write ? departure->write : culprit, *departure};
 }
 
 }  // namespace little_raft::testing::detail

@@ -46,12 +46,14 @@ class RetryingClients {
     }
 
     /// Lets each client finish its request on a healthy cluster. Returns the requests that still
-    /// get no final reply.
+    /// get no final reply. The last attempts cannot time out, however short the handler's timeout
+    /// is.
     std::vector<const Request*> finish() {
         constexpr int attempts_max = 4;
         std::vector<const Request*> stuck;
         for (Client& client : clients_) {
             for (int attempt = 0; attempt < attempts_max && may_repeat(client); ++attempt) {
+                cluster_.allow_timeouts(attempt < attempts_max / 2);
                 send(client, cluster_.leader_or(0), true);
                 await_reply(client);
             }

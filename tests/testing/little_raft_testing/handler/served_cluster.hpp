@@ -46,6 +46,8 @@ class ServedCluster {
         catch_up();
     }
 
+    void allow_timeouts(bool are_allowed) { has_timeouts_ = are_allowed; }
+
     void end_faults() {
         history_.tell([] { return std::string("[The faults stop.]"); });
         simulator_.converge();
@@ -59,18 +61,23 @@ class ServedCluster {
         if (!runs(i)) return;
         prompt_ = Prompt::request;
         attempt.status = simulator_.status(i);
+        attempt.committed_before = history_.log.size();
         hosts_[i].server->handle(attempt.request->content, attempt.status, attempt.time,
                                  [this, &attempt](const typename S::Reply& reply) {
                                      history_.add_reply(attempt, reply, prompt_);
                                  });
-        poll(i, Prompt::failure, &attempt, [] {});
+        prompt_ = Prompt::failure;
+        collect(i, &attempt, hosts_[i].server->poll(attempt.status, hosts_[i].clock.now()));
+        if (attempt.writes.empty() && attempt.reads == 0)
+            hosts_[i].without_call.push_back(&attempt);
         catch_up();
     }
 
     /// Lets the next call on replica i time out, as if the cluster had been slow.
     void expire_call(std::size_t i) {
         Host& host = hosts_[i];
-        if (!runs(i) || host.server->next_timeout() - host.clock.now() > std::chrono::hours(24))
+        if (!has_timeouts_ || !runs(i) ||
+            host.server->next_timeout() - host.clock.now() > std::chrono::hours(24))
             return;
         host.skipped +=
             host.server->next_timeout() - host.clock.now() + std::chrono::milliseconds(1);
@@ -95,6 +102,7 @@ class ServedCluster {
         std::vector<Made<typename S::Machine::Read>> new_reads;
         std::vector<std::uint64_t> writes;  // The numbers of those that have not ended.
         std::map<std::uint64_t, Made<typename S::Machine::Read>> reads;
+        std::vector<const Attempt*> without_call;  // The handler made no call when they arrived.
         std::unique_ptr<HandlerServer<S>> server;
     };
 
@@ -137,7 +145,10 @@ class ServedCluster {
     void replace_server(std::size_t i) {
         Host& host = hosts_[i];
         if (host.server) {
-            history_.tell([&] { return '[' + replica_name(i) + " goes down]"; });
+            history_.tell([&] {
+                return '[' + replica_name(i) +
+                       (simulator_.is_alive(i) ? " restarts]" : " goes down]");
+            });
             Status stopped;
             stopped.fault = "the process ends";
             prompt_ = Prompt::failure;
@@ -154,7 +165,7 @@ class ServedCluster {
         const Status& status = simulator_.status(i);
         if (status.role == Role::leader && std::exchange(host.led, status.term) != status.term)
             history_.tell([&] { return '[' + replica_name(i) + " becomes the leader]"; });
-        advance_clock(i, simulator_.shared_state().nodes[i].now + host.skipped);
+        if (has_timeouts_) advance_clock(i, simulator_.shared_state().nodes[i].now + host.skipped);
         poll(i, Prompt::failure, nullptr, [] {});
         end_failed_writes(i);
         while (host.applied < status.last_applied)
@@ -170,8 +181,8 @@ class ServedCluster {
             const Time deadline = host.server->next_timeout();
             host.clock.set(deadline - step);
             prompt_ = Prompt::failure;
-            collect(i, host.clock.author_of(deadline),
-                    host.server->poll(simulator_.status(i), deadline));
+            Attempt* const author = author_in_callback(i, host.clock.author_of(deadline));
+            collect(i, author, host.server->poll(simulator_.status(i), deadline));
         }
         host.clock.set(now);
     }
@@ -216,8 +227,16 @@ class ServedCluster {
     /// The calls that the handler makes during `work` belong to `author`.
     void poll(std::size_t i, Prompt prompt, Attempt* author, const std::function<void()>& work) {
         prompt_ = prompt;
+        author = author_in_callback(i, author);
         collect(i, author,
                 hosts_[i].server->poll(simulator_.status(i), hosts_[i].clock.now(), work));
+    }
+
+    /// While the handler keeps a request waiting, a callback may make a call for that request.
+    Attempt* author_in_callback(std::size_t i, Attempt* author) {
+        std::erase_if(hosts_[i].without_call,
+                      [](const Attempt* kept) { return kept->replies > 0; });
+        return hosts_[i].without_call.empty() ? author : nullptr;
     }
 
     void collect(std::size_t i, Attempt* author, const typename HandlerServer<S>::Calls& made) {
@@ -260,6 +279,7 @@ class ServedCluster {
     std::map<std::uint64_t, Made<T>> writes_;  // By the number that stands for them.
     std::size_t noted_ = 0;                    // The committed entries that the history has.
     Prompt prompt_ = Prompt::request;
+    bool has_timeouts_ = true;
     std::vector<Host> hosts_;
 };
 
