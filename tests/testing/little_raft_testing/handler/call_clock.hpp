@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "little_raft.hpp"
+#include "../util/supported_header.hpp"
 
 namespace little_raft::testing::detail {
 
