@@ -1,5 +1,7 @@
 // Rolls out a second version of a program whose state has gained members, in a cluster that takes
 // writes. Messages travel as bytes, so that the versions can share it.
+//
+// Labels: long_with_sanitizers
 #include <doctest/doctest.h>
 
 #include "../../examples/addons/little_raft_exactly_once.hpp"

@@ -1,5 +1,6 @@
-// expect: pass a Storage after the machine, or little_raft::no_storage
-// In each form, the options lead to the same constructor, and so to a single error.
+// expect: (use of deleted function|call to deleted constructor)
+// errors: 3
+// In each form, the options lead to the deleted constructor, whose line names no_storage.
 #include "minimal.hpp"
 
 using namespace little_raft;
