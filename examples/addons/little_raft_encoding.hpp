@@ -77,11 +77,11 @@ void refuse_type() {
                   "std::optional, a std::string or a std::vector");
     static_assert(!std::is_array_v<X>,
                   "little_raft: a C array cannot be encoded; use a std::array");
-    static_assert(is_unordered || refers || std::is_array_v<X>,
-                  "little_raft: this type cannot be encoded, because it is not a supported type or "
-                  "a plain struct of at most 24 members; write void fields(auto& bytes, YourType& "
-                  "value) { bytes(value.first, value.second); } in its namespace, and list a base "
-                  "class there as static_cast<Base&>(value)");
+    constexpr bool is_explained = is_unordered || refers || std::is_array_v<X>;
+    static_assert(is_explained,
+                  "little_raft: this type cannot be encoded, as it is not a plain struct of up to "
+                  "24 members; write void fields(auto& bytes, T& value) { bytes(value.a, value.b); "
+                  "} in its namespace, and list a base class there as static_cast<Base&>(value)");
 }
 
 template <class Bytes, class X>
