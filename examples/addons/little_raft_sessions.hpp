@@ -297,13 +297,10 @@ inline constexpr bool has_part_of_snapshotting = (requires { typename M::Snapsho
                                                  (requires { &M::get_snapshot; }) ||
                                                  (requires { &M::create_snapshot; }) ||
                                                  (requires { &M::set_snapshot; });
+/// Whether M's snapshots are only those of a cluster whose members can change.
 template <class M>
-concept MentionsMembers = (requires(M & m) { m.create_snapshot(Index{}, Term{}, Membership{}); }) ||
-                          (!detail::SetsSnapshot<M> && detail::SetsSnapshot<M, Membership>);
-/// Whether M's snapshots are only those of a cluster whose members can change. If only one of its
-/// two functions says so, the other is the mistake.
-template <class M>
-inline constexpr bool saves_members = !Snapshotting<M> && MentionsMembers<M>;
+inline constexpr bool saves_members =
+    detail::Mistakes<M, detail::AnyCluster, detail::AnyStorage>::members_change();
 /// A wrapper declares this as its Read, to hide an unrelated type of that name.
 struct NoRead {};
 template <class M>

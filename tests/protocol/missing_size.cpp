@@ -204,24 +204,14 @@ TEST_CASE("a snapshot whose chunks arrive slowly is not stuck") {
                                                 .snapshot_growth_percent = 0});
     cluster.hosts[0].state = std::string(1000, 'x');
     cluster.leave_follower_behind();
-    cluster.run(5s);
-    CHECK(cluster.replicas[0]->status().progress[2].state == lr::Progress::snapshot);
-    CHECK(cluster.hosts[0].reports.empty());
-}
-
-TEST_CASE("a snapshot that advances between losses is not stuck") {
-    LossyCluster<FlatPut, std::string> cluster({.snapshot_delta = 2,
-                                                .snapshot_trailing = 0,
-                                                .snapshot_chunk_bytes = 1,
-                                                .inflight_messages_max = 1,
-                                                .snapshot_growth_percent = 0});
-    cluster.hosts[0].state = std::string(1000, 'x');
-    cluster.leave_follower_behind();
-    for (int round = 0; round < 20; ++round) {
-        cluster.hosts[2].loses_snapshots = true;
-        cluster.run(500ms);
-        cluster.hosts[2].loses_snapshots = false;
-        cluster.run(200ms);
+    SUBCASE("without losses") { cluster.run(5s); }
+    SUBCASE("between losses") {
+        for (int round = 0; round < 20; ++round) {
+            cluster.hosts[2].loses_snapshots = true;
+            cluster.run(500ms);
+            cluster.hosts[2].loses_snapshots = false;
+            cluster.run(200ms);
+        }
     }
     CHECK(cluster.replicas[0]->status().progress[2].state == lr::Progress::snapshot);
     CHECK(cluster.hosts[0].reports.empty());
