@@ -49,7 +49,7 @@ TEST_CASE("setup_opens_an_empty_directory_only_for_a_first_start") {
     CHECK(made.segment_bytes == 1234);
     CHECK(describe_members(made.start.members.value()) == "1 2 3");
     CHECK(made.cluster_version_max == latest_cluster_version);
-    CHECK(of({.join = true}).cluster_version_max == 6);
+    CHECK(of({.join = true}).cluster_version_max == 7);
     CHECK(of({.join = true, .cluster_version_max = 5}).cluster_version_max == 5);
     CHECK_THROWS_AS(of({.join = true, .cluster_version_max = 4}), std::invalid_argument);
     Logger{made.on_event}.info("heard");

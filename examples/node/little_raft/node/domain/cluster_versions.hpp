@@ -17,10 +17,12 @@ inline constexpr std::uint64_t version_of_sequences = 5;
 inline constexpr std::uint64_t version_of_strict_commands = 6;
 /// Idempotency keys outlast their rows; see EvictedKeys.
 inline constexpr std::uint64_t version_of_evicted_keys = 6;
+/// All writes of a command on a database are committed together.
+inline constexpr std::uint64_t version_of_whole_commands = 7;
 
 /// Entries of lower versions are still replayed, but a node proposes its own only from this one on.
 inline constexpr std::uint64_t minimum_cluster_version = version_of_sequences;
-inline constexpr std::uint64_t latest_cluster_version = version_of_strict_commands;
+inline constexpr std::uint64_t latest_cluster_version = version_of_whole_commands;
 
 }  // namespace little_raft::node::detail
 
