@@ -9,19 +9,41 @@ namespace {
 
 using namespace loop_tests;
 
-/// A replica that has a fee appends that to its state with each command.
+/// A replica that has a fee appends that to its state with each command. A replica that has a typo
+/// appends that only to its answers.
 struct Charging : LoopCluster {
     explicit Charging(std::uint64_t voters = 3) : LoopCluster(voters, 50ms) {
         for_each([this](LoopSite& site) {
-            site.service.apply = [&site, &fee = fees[site.options.id.value]](std::string_view add) {
+            site.service.apply = [&site, &fee = fees[site.options.id.value],
+                                  &typo = typos[site.options.id.value]](std::string_view add) {
                 site.text += std::string(add) + fee;
-                const auto digest = static_cast<std::uint32_t>(Digest().add(site.text).value());
-                return Answer{.bytes = site.text, .digest = digest};
+                const std::string answer = site.text + typo;
+                const auto digest = static_cast<std::uint32_t>(Digest().add(answer).value());
+                return Answer{.bytes = answer, .digest = digest};
             };
         });
     }
 
     void write(std::uint64_t id) { REQUIRE(finish(id, {Call::submit, "x"}, 5s).kind == "done"); }
+    /// A sequence number selects the table of clients instead of that of keys.
+    Ending& order(std::uint64_t id, std::uint64_t sequence) {
+        Call call{Call::submit, to_bytes(Conditions{.key = "order", .sequence = sequence}) + "o"};
+        call.has_conditions = true;
+        call.has_sequence = sequence > 0;
+        return finish(id, std::move(call), 5s);
+    }
+    /// Replica 3 stores a wrong answer in each table, is outvoted for that, and gets its fix.
+    void outvote_for_a_typo() {
+        typos[3] = "?";
+        for (const std::uint64_t sequence : {0U, 1U}) REQUIRE(order(1, sequence).kind == "done");
+        REQUIRE(outvoted() == "3");
+        typos[3].clear();
+    }
+    void require_first_answers(std::uint64_t id) {
+        CHECK(order(id, 0).is("done", "o"));
+        CHECK(order(id, 1).is("done", "oo"));
+        for (const std::uint64_t sequence : {0U, 1U}) CHECK(!order(id, sequence).is("done", "?"));
+    }
     /// The ids of the running replicas that are outvoted after a while.
     std::string outvoted() {
         run_for(3s);
@@ -53,7 +75,7 @@ struct Charging : LoopCluster {
         start(id);
     }
 
-    std::map<std::uint64_t, std::string> fees;
+    std::map<std::uint64_t, std::string> fees, typos;
 };
 
 }  // namespace
@@ -124,6 +146,109 @@ TEST_CASE("outvoted_replica_stays_so_until_it_is_proved_right") {
     }
     CHECK(cluster.outvoted() == expected);
     CHECK(cluster.finish(3, {Call::read}).kind == (expected.empty() ? "done" : "not_done"));
+}
+
+TEST_CASE("cleared_replica_repeats_no_wrong_answer") {
+    Charging cluster;
+    cluster.begin();
+    cluster.outvote_for_a_typo();
+    SUBCASE("without a snapshot") {}
+    SUBCASE("after a snapshot") { REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done"); }
+    SUBCASE("after a snapshot and a rollback") {
+        REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+        cluster.start(3);
+    }
+    REQUIRE(cluster.finish(3, {Call::verify}).kind == "done");
+    REQUIRE(cluster.outvoted() == "");
+    cluster.require_first_answers(3);
+    cluster.start(3);
+    REQUIRE(cluster.outvoted() == "");
+    cluster.require_first_answers(3);
+}
+
+TEST_CASE("cleared_replica_has_no_wrong_answer_from_before_the_entries_that_it_has_replayed") {
+    Charging cluster;
+    cluster.begin();
+    cluster.typos[3] = "?";
+    for (const std::uint64_t sequence : {0U, 1U}) cluster.order(1, sequence);
+    REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+    cluster.start(3);  // No report has covered those answers.
+    REQUIRE(cluster.outvoted() == "");
+    cluster.write(1);
+    cluster.run_for(1s);
+    cluster.write(1);
+    REQUIRE(cluster.outvoted() == "3");
+    cluster.typos[3].clear();
+    cluster.start(3);
+    REQUIRE(cluster.outvoted() == "");
+    cluster.require_first_answers(3);
+}
+
+TEST_CASE("cleared_replica_stays_outvoted_while_its_snapshot_has_wrong_answers") {
+    Charging cluster;
+    bool can_save = true;
+    cluster[3].service.save = [&can_save, save = cluster[3].service.save] {
+        return can_save ? save() : SavedState([]() -> std::string {
+            throw DiskError::of_code("cannot save", ENOSPC);
+        });
+    };
+    cluster.begin();
+    cluster.outvote_for_a_typo();
+    REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+    can_save = false;
+    REQUIRE(cluster.finish(3, {Call::verify}).kind == "done");
+    CHECK(cluster.outvoted() == "3");
+    can_save = true;
+    cluster.run_for(1min);
+    CHECK(cluster.outvoted() == "");
+}
+
+TEST_CASE("cleared_replica_without_snapshots_needs_one_only_to_replace_an_earlier_one") {
+    for (const bool has_snapshot : {false, true}) {
+        Charging cluster;
+        if (!has_snapshot) cluster[3].options.snapshot_every = 0;
+        cluster.begin();
+        cluster.outvote_for_a_typo();
+        if (has_snapshot) {
+            REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+            cluster[3].options.snapshot_every = 0;
+            cluster.start(3);
+        }
+        REQUIRE(cluster.finish(3, {Call::verify}).kind == "done");
+        CHECK(cluster.outvoted() == (has_snapshot ? "3" : ""));
+        CHECK(cluster[3].alarms.back().contains("Enable its snapshots") == has_snapshot);
+    }
+}
+
+TEST_CASE("cleared_replica_is_outvoted_again_only_for_a_new_difference") {
+    Charging cluster;
+    cluster.begin();
+    cluster.outvote_for_a_typo();
+    REQUIRE(cluster.finish(3, {Call::verify}).kind == "done");
+    REQUIRE(cluster.outvoted() == "");
+    for (const std::uint64_t leader : {2U, 3U, 1U}) {
+        REQUIRE(cluster.finish(leader, {Call::transfer, {}, {{leader}}}).kind == "done");
+        cluster.write(leader);
+        CHECK(cluster.outvoted() == "");
+        cluster.for_each([](LoopSite& site) { CHECK(site.status().divergences.empty()); });
+    }
+    cluster.typos[3] = "?";
+    cluster.write(1);
+    CHECK(cluster.outvoted() == "3");
+}
+
+TEST_CASE("cleared_replica_answers_for_what_follows_the_entry_of_verify") {
+    Charging cluster;
+    cluster.begin();
+    cluster.outvote_for_a_typo();
+    cluster.write(1);
+    const Ending& verify = cluster.ask(3, {Call::verify});
+    cluster.wait_until([&, before = cluster[3].status().raft.last_applied] {
+        return cluster[3].status().raft.last_applied > before + 1 || !verify.is_open();
+    });
+    cluster.typos[3] = "?";
+    cluster.write(1);
+    CHECK(cluster.outvoted() == "3");
 }
 
 TEST_CASE("outvoted_is_a_replica_whose_state_differs_whoever_verifies") {

@@ -13,13 +13,14 @@ using namespace schedule_runs;
 constexpr std::size_t share = 250;
 
 void run_usual_share(std::uint64_t number) {
-    run_schedules(locks_subject(), from_seed(1 + (number - 1) * share, draw_schedule), share,
-                  {"a database ahead of its log", "a divergence", "an outvoted replica",
-                   "a load in a job", "a timer", "a refusal for a term",
-                   "a refusal for too many keys", "an answered retry whose term is over",
-                   "an answer to a client's later number", "an old sequence number",
-                   "a forgotten client", "a reused key", "a retry of an evicted key",
-                   "a read by lease", "a read at a deposed leader", "a process that leads again"});
+    run_schedules(
+        locks_subject(), from_seed(1 + (number - 1) * share, draw_schedule), share,
+        {"a database ahead of its log", "a divergence", "an outvoted replica", "a cleared replica",
+         "a new leader of a cleared replica", "a load in a job", "a timer", "a refusal for a term",
+         "a refusal for too many keys", "an answered retry whose term is over",
+         "an answer to a client's later number", "an old sequence number", "a forgotten client",
+         "a reused key", "a retry of an evicted key", "a read by lease",
+         "a read at a deposed leader", "a process that leads again"});
 }
 
 void run_share_with_options(std::uint64_t number) {

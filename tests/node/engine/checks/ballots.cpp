@@ -83,16 +83,22 @@ TEST_CASE("ballots_clear_a_replica_only_for_a_later_whole_state") {
     site.ballots.on_replay(7);
     CHECK(site.hear(2, 7, {{5}, {6}}));
     CHECK(site.hear(2, 7, state_at(4)));
+    CHECK(site.hear(2, 7, state_at(6)));  // The results up to there are still stored.
+    for (const std::uint64_t index : {7U, 8U, 9U}) site.ballots.on_results_discarded({index});
+    CHECK(site.hear(2, 7, state_at(6)));
     CHECK(site.hear(2, 7, state_at(7), /*is_partial=*/true));
     CHECK(!site.hear(2, 7, state_at(8)));
     CHECK(!site.hear(3, 8));
+    for (const std::uint64_t id : {2U, 3U}) CHECK(!site.hear(id, 8, {{7}, {9}}));
     site.hear(2, 8, {{8}, {9}});
     CHECK(site.hear(3, 8, {{8}, {9}}));
+    CHECK(site.hear(2, 7, state_at(10)));  // The new verdict needs the results discarded again.
 }
 
 TEST_CASE("ballots_leave_a_replica_cleared_when_its_supporters_are_removed") {
     Balloting site({{voter(1), voter(2), voter(3), voter(4), voter(5)}});
     for (const std::uint64_t id : {2U, 3U, 4U}) site.hear(id, 8);
+    site.ballots.on_results_discarded({8});
     REQUIRE(site.hear(4, 7, state_at(8)));
     REQUIRE(!site.hear(5, 7, state_at(8)));
     site.view.establish({three_voters});

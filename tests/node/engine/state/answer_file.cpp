@@ -53,6 +53,24 @@ TEST_CASE("answer_file_goes_on_after_a_restart_for_its_own_cluster_only") {
     CHECK(site.log.lines.empty());
 }
 
+TEST_CASE("answer_file_brings_back_no_discarded_answer") {
+    Answered site;
+    site.add("a");
+    SimulatedDisk::rename("/data/answers", "/data/answers.old");
+    site.start();
+    site.add("b");
+    SUBCASE("while it runs") { site.file->discard(); }
+    SUBCASE("before the cluster is known") {
+        site.file.reset();
+        site.table.emplace(Tuning{}, appending_to_file(site.file));
+        site.file.emplace("/data", *site.table, site.log.logger()).discard();
+        site.file->begin("ours", /*writes=*/true);
+        CHECK(!site.table->find_answer({{}, "b"}));
+    }
+    site.add("c");
+    CHECK(site.found() == "c");
+}
+
 TEST_CASE("answer_file_is_cut_at_a_damaged_record") {
     Answered site;
     for (const char* key : {"a", "b", "c"}) site.add(key);

@@ -148,6 +148,20 @@ TEST_CASE("key_table_keeps_an_answer_until_its_command_comes") {
     }
 }
 
+TEST_CASE("key_table_misses_the_answers_that_it_has_discarded") {
+    KeyTable table({});
+    add_key(table, "a", {"wrong"});
+    table.supply({{{}, "b"}, {"wrong"}});
+    const std::uint64_t losses = table.losses();
+    table.discard_answers();
+    CHECK(table.losses() > losses);
+    CHECK(table.has_seen("a", 0));
+    CHECK(table.is_missing({{}, "a"}));
+    CHECK(!table.find_answer({{}, "b"}));
+    table.fill_gap({{{}, "a"}, {"right"}});
+    CHECK(table.answer_to_retry(table.find("a")).bytes == "right");
+}
+
 TEST_CASE("key_table_finds_exactly_the_latest_of_many_keys") {
     constexpr int count = 1000;
     KeyTable table({.keys_max = count, .key_age_min = {}});

@@ -158,6 +158,16 @@ TEST_CASE("session_keeps_the_key_by_which_a_gone_answer_is_looked_up") {
     CHECK(gone.bytes.size() == 200);
 }
 
+TEST_CASE("session_discards_results_but_no_refusals") {
+    SessionTable table;
+    const Proposal batch{table.open({}), 0, 0, OrderedBatch{}};
+    table.record(
+        batch,
+        {{"1"}, {.bytes = "no", .threw = true}, {.bytes = {}, .refusal = Answer::key_reused}});
+    table.discard_answers();
+    CHECK(InSession::sizes_of(*table.refuse(batch).value().answers) == "gone gone 0 ");
+}
+
 TEST_CASE("session_table_loads_only_what_it_has_saved") {
     SessionTable table;
     const ClientId client = table.open({8, 1});

@@ -27,7 +27,8 @@ struct Outvoted {
 };
 
 inline constexpr const char* why_outvoted =
-    "this replica has diverged from a majority, and must be replaced or rolled back";
+    "this replica has diverged from a majority; replace it, roll it back, or fix the cause and run "
+    "verify, which can clear it";
 
 }  // namespace little_raft::node::detail
 

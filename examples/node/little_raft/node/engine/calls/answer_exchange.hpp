@@ -14,7 +14,8 @@
 namespace little_raft::node::detail {
 
 /// After a restart, a database skips the commands that it already holds, so their answers may be
-/// missing. The exchange only fills such gaps, and never applies a command. A round is one request
+/// missing. So may those that an outvoted replica has discarded, there and wherever its snapshot
+/// goes. The exchange only fills such gaps, and never applies a command. A round is one request
 /// with its replies, and a pass asks for all gaps, round by round. This runs on the loop.
 class AnswerExchange {
  public:

@@ -19,7 +19,7 @@ class CallRouter {
     CallRouter(const EngineContext<Env>& context, Calls<Env>& calls)
         : context_(context), calls_(calls) {
         proposer_.screen_commands(gate_);
-        if (has_database_) proposer_.look_up_gone_answers(answer_exchange_);
+        proposer_.look_up_gone_answers(answer_exchange_);
     }
 
     /// Returns when the loop must wake even though no command or read waits.
@@ -78,8 +78,7 @@ class CallRouter {
                                status_.last_applied == status_.commit_index);
     }
     void look_up_answers(Time now) {
-        if (has_database_ &&
-            answer_exchange_.advance(now, context_.view, context_.counters.connects))
+        if (answer_exchange_.advance(now, context_.view, context_.counters.connects))
             proposer_.on_answers_looked_up();
     }
 
@@ -95,7 +94,6 @@ class CallRouter {
     Calls<Env>& calls_;
     Proposer& proposer_ = calls_.proposer();
     ReplicatedState& state_ = context_.keeper.state();
-    const bool has_database_ = state_.service().database.has_value();
     AnswerExchange answer_exchange_{state_.runner().tables, status_.id,
                                     context_.options.election_timeout, context_.send};
     ApplyLags lags_{status_, context_.options.election_timeout};

@@ -30,6 +30,15 @@ class Ballots {
         : own_(own), verdict_(verdict), send_(std::move(send)) {}
 
     const std::optional<Outvoted>& verdict() const { return verdict_; }
+    /// Called when a verdict ends, with the scope in which this replica agrees with a majority.
+    std::function<void(const DigestScope&)> on_acquitted = [](const DigestScope&) {};
+
+    /// This replica has discarded its stored results at this entry of verify(), as it does at each
+    /// such entry while there is a verdict.
+    void on_results_discarded(Index index) {
+        LITTLE_RAFT_ASSERT(verdict_, "only an outvoted replica discards its results");
+        if (!first_discarded_at_) first_discarded_at_ = index;
+    }
 
     /// A difference opens a ballot, and so does a comparison that could end the verdict.
     void on(ReplicaId from, const DigestPair& pair) {
@@ -49,19 +58,19 @@ class Ballots {
 
     /// This replica has applied the verdict's entries again, and has answered them with `digest`.
     void on_replay(std::uint64_t digest) {
-        if (verdict_ && digest == verdict_->majority_digest) verdict_.reset();
+        if (verdict_ && digest == verdict_->majority_digest) acquit(verdict_->scope);
     }
 
     /// Counts the votes in the order of the log, and asks for those that are missing.
     void advance(Time now, const auto& view) {
         for (Ballot& ballot : open_) {
-            if (ballot.scope.last <= acquitted_at_) continue;
+            if (is_outdated(ballot.scope)) continue;
             const bool has_majority = is_in_majority(ballot, view);
             ballot.is_won = ballot.is_won || has_majority;
             if (!verdict_ && !ballot.is_won) verdict_ = find_verdict(ballot, view);
             if (has_majority && can_acquit(ballot.scope, ballot.is_partial)) {
-                verdict_.reset();
-                acquitted_at_ = ballot.scope.last;
+                verified_at_ = ballot.scope.last;
+                acquit(ballot.scope);
             }
             if (now >= ballot.ask_at) ask(ballot, now, view);
         }
@@ -92,9 +101,20 @@ class Ballots {
         }
     };
 
-    /// Equal answers do not prove equal states, so only a whole state can clear this replica.
+    /// Equal answers do not prove equal states, so only a whole state can clear this replica. Nor
+    /// do equal states prove equal answers, so the answers up to that state must be gone.
     bool can_acquit(const DigestScope& scope, bool is_partial) const {
-        return verdict_ && scope.of_state && !is_partial && scope.last >= verdict_->scope.last;
+        return scope.of_state && !is_partial && first_discarded_at_ &&
+               scope.last >= *first_discarded_at_;
+    }
+    void acquit(DigestScope proof) {
+        verdict_.reset();
+        first_discarded_at_.reset();
+        on_acquitted(proof);
+    }
+    /// Whether the scope reaches back before the verify() that has cleared this replica.
+    bool is_outdated(const DigestScope& scope) const {
+        return scope.of_state ? scope.last <= verified_at_ : scope.after < verified_at_;
     }
 
     bool is_in_majority(const Ballot& ballot, const auto& view) const {
@@ -143,8 +163,9 @@ class Ballots {
     ReplicaId own_;
     std::optional<Outvoted> verdict_;
     SendToPeer send_;
-    std::vector<Ballot> open_;  // They are sorted by their last entries.
-    Index acquitted_at_;
+    std::vector<Ballot> open_;                 // They are sorted by their last entries.
+    std::optional<Index> first_discarded_at_;  // It is empty while there is no verdict.
+    Index verified_at_;
 };
 
 }  // namespace little_raft::node::detail

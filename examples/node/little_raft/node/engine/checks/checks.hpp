@@ -2,9 +2,14 @@
 // This class owns all comparisons with other members: of answers continually, and of states on
 // request. A difference raises an alarm, and never changes the state. If a majority agrees against
 // this replica, the directory records that; see Outvoted. It runs on the loop.
+//
+// An outvoted replica has also stored its wrong results, for retries. So it discards them wherever
+// a proof that it is right may begin: at a start, and at each entry of verify(). The record ends
+// only when a later snapshot has replaced the one that may still have them.
 #ifndef LITTLE_RAFT_NODE_CHECKS_HPP
 #define LITTLE_RAFT_NODE_CHECKS_HPP
 
+#include "../../cluster/snapshots/snapshot_schedule.hpp"
 #include "../engine_context.hpp"
 #include "comparison_gaps.hpp"
 #include "divergence_file.hpp"
@@ -15,11 +20,13 @@ namespace little_raft::node::detail {
 template <Environment Env>
 class Checks {
  public:
-    /// Context and storage outlive this. Throws DiskError if the stored alarms cannot be read.
+    /// Context, storage and schedule outlive this, and no entry was applied yet. Throws DiskError
+    /// if the stored alarms cannot be read.
     Checks(const EngineContext<Env>& context, ReplicaFile<typename Env::Disk>& storage,
-           std::function<void(Proposal)> propose)
+           SnapshotSchedule& schedule, std::function<void(Proposal)> propose)
         : context_(context),
           storage_(storage),
+          schedule_(schedule),
           view_(context.view),
           state_(context.keeper.state()),
           divergences_(context.status.id, context.log),
@@ -35,7 +42,10 @@ class Checks {
           ballots_(context.status.id, storage.outvoted(), std::bind_front(&Checks::send, this)) {
         answers_.on_compared = verifications_.on_compared =
             std::bind_front(&Ballots::on, &ballots_);
-        if (storage.outvoted()) log_verdict();
+        ballots_.on_acquitted = std::bind_front(&Checks::on_acquitted, this);
+        if (!storage.outvoted()) return;
+        discard_results();
+        log_verdict();
     }
     Checks(const Checks&) = delete;
 
@@ -44,6 +54,14 @@ class Checks {
     Verifications<Env>& verifications() { return verifications_; }
     /// False while an alarm is yet to be stored.
     bool is_idle() const { return file_.is_idle(); }
+
+    /// An entry of verify() was applied.
+    void on_verify_entry(std::uint64_t nonce, Index index) {
+        verifications_.on_entry(nonce, index);
+        if (!ballots_.verdict()) return;
+        discard_results();
+        ballots_.on_results_discarded(index);
+    }
 
     void on_member_message(ReplicaId from, const PeerMessage& message) {
         if (const auto* report = std::get_if<AnswerReport>(&message)) answers_.on(from, *report);
@@ -76,10 +94,31 @@ class Checks {
         if (verdict && !verdict->scope.of_state)
             if (const auto digest = answers_.digest_of(verdict->scope)) ballots_.on_replay(*digest);
         ballots_.advance(now, view_);
-        if (verdict == storage_.outvoted()) return false;
+        if (verdict == storage_.outvoted() || (!verdict && awaits_snapshot())) return false;
         storage_.save_outvoted(verdict);
         log_verdict();
         return true;
+    }
+
+    void discard_results() {
+        context_.keeper.attempt([this] { context_.keeper.files().discard_answers(); });
+    }
+
+    void on_acquitted(const DigestScope& proof) {
+        if (proof.of_state) answers_.compare_only_after(proof.last);
+        acquitted_at_ = proof.last;
+        if (!awaits_snapshot()) return;
+        schedule_.demand(acquitted_at_, "the last snapshot may contain wrong results");
+        context_.log.tell(
+            schedule_.is_on() ? Event::info : Event::error,
+            fmt::format("this replica agrees with a majority, and will serve again once it has "
+                        "saved a snapshot without its earlier results{}",
+                        schedule_.is_on() ? "" : ". Enable its snapshots, or replace it"));
+    }
+
+    bool awaits_snapshot() const {
+        const Index saved = context_.status.snapshot.index;
+        return saved < acquitted_at_ && (schedule_.is_on() || saved > Index{});
     }
 
     void log_verdict() const {
@@ -96,6 +135,7 @@ class Checks {
 
     const EngineContext<Env>& context_;
     ReplicaFile<typename Env::Disk>& storage_;
+    SnapshotSchedule& schedule_;
     const ClusterView<Address>& view_;
     ReplicatedState& state_;
     Divergences divergences_;
@@ -104,6 +144,7 @@ class Checks {
     AnswerComparison answers_;
     Verifications<Env> verifications_;
     Ballots ballots_;
+    Index acquitted_at_;
 };
 
 }  // namespace little_raft::node::detail

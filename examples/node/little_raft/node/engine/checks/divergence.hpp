@@ -85,10 +85,18 @@ class AnswerComparison {
 
     std::function<void(ReplicaId, const DigestPair&)> on_compared = [](ReplicaId, const auto&) {};
 
+    /// Leaves the earlier answers out of all further comparisons. The later answers are reported
+    /// again, because a report may have covered them together with earlier ones.
+    void compare_only_after(Index index) {
+        compared_after_ = index;
+        for (auto& [id, peer] : peers_) peer.reported_up_to = index;
+    }
+
     /// Returns nothing unless this process has applied all of those entries.
     std::optional<std::uint64_t> digest_of(const DigestScope& scope) const {
         const AnswerHistory* history = history_for({.answer_type = scope.type});
-        if (!history || scope.last > status_.last_applied) return std::nullopt;
+        if (!history || scope.after < compared_after_ || scope.last > status_.last_applied)
+            return std::nullopt;
         return history->digest_of(scope.after, scope.last);
     }
 
@@ -140,8 +148,8 @@ class AnswerComparison {
         const std::uint64_t shared_type = shared_.type_with(id);
         const AnswerHistory& history =
             shared_type != 0 ? *shared_.history_of(shared_type) : history_;
-        const Index after =
-            std::max(history.begin(), std::exchange(peers_[id].reported_up_to, history.end()));
+        const Index after = std::max({history.begin(), compared_after_,
+                                      std::exchange(peers_[id].reported_up_to, history.end())});
         const auto digest = history.digest_of(after, history.end());
         if (!digest) return;
         send_(id, {.after = after,
@@ -175,7 +183,7 @@ class AnswerComparison {
     Send send_;
     std::map<ReplicaId, Peer> peers_;
     Time next_report_ = {};
-    Index reported_up_to_;
+    Index reported_up_to_, compared_after_;
 };
 
 }  // namespace little_raft::node::detail

@@ -66,6 +66,16 @@ class AnswerFile {
         }
     }
 
+    /// Removes the files, which is durable with the directory's next sync. Throws if that fails.
+    void discard() {
+        if (found_) found_ = Found{};
+        file_.reset();
+        written_ = {};
+        carried_up_to_ = 0;
+        for (const std::string& path : {path_ + ".old", path_})
+            if (Disk::exists(path)) Disk::remove(path);
+    }
+
  private:
     struct Found {
         std::string older, newer;

@@ -189,6 +189,14 @@ class KeyTable {
         supply(std::move(kept));
     }
 
+    /// Turns all answers into missing answers.
+    void discard_answers() {
+        LITTLE_RAFT_ASSERT(claims_ == 0, "answers are discarded between two entries");
+        for (Place place = 0; place < size(); ++place) free_answer(place);
+        awaiting_replay_.clear();
+        ++losses_;
+    }
+
     // ----- Snapshots -----------------------------------------------------------------------------
 
     /// Returns a function that writes the table as it is now. Any thread may call that function.
@@ -274,6 +282,9 @@ class KeyTable {
 
     void forget_answer(Place place) {
         if (place == first_kept_) first_kept_ = rows_.next_newer(place);
+        free_answer(place);
+    }
+    void free_answer(Place place) {
         Answer& answer = rows_.change(place).answer;
         answer_bytes_ -= answer.bytes.size();
         std::destroy_at(&answer);  // An assignment would keep the memory of its bytes.

@@ -20,6 +20,11 @@ struct RetryTables {
 
     std::uint64_t losses() const { return keys.losses() + clients.losses(); }
 
+    void discard_answers() {
+        keys.discard_answers();
+        clients.discard_answers();
+    }
+
     std::optional<std::uint64_t> list_missing(std::uint64_t first, std::size_t count_max,
                                               std::vector<KeyUse>& uses) const {
         constexpr std::uint64_t first_client = KeyTable::none;

@@ -94,6 +94,15 @@ class SessionTable {
                 if ((bytes += answer->bytes.size()) > bytes_max) drop_bytes(*answer);
     }
 
+    /// Drops what the machine has answered. Refusals stay, because they follow from the log.
+    void discard_answers() {
+        table_.change_answers([](Answers& answers) {
+            for (Answer& answer : answers)
+                if (answer.refusal == Answer::none && !answer.is_gone)
+                    answer = {.bytes = {}, .is_gone = true};
+        });
+    }
+
     /// Counts the answers that all sessions keep. It copies the table, so only tests call it.
     std::size_t answer_bytes() const {
         std::size_t bytes = 0;

@@ -174,6 +174,12 @@ class Ledger {
         if (position < history_.size())
             history_[position].keepers[&volume] = volume.unsynced_losses;
     }
+    /// An outvoted replica is about to discard its answers. From now on a retry may be told that
+    /// its answer is gone, because another member must supply it in time.
+    void on_results_discarded(const Volume& volume) {
+        has_discarded_results_ = true;
+        for (Applied& applied : history_) applied.keepers.erase(&volume);
+    }
     /// The keys that replicas must still know, and whose answer this volume must still have.
     std::set<KeyAndSequence> keys_kept_on(const Volume& volume) const {
         auto is_kept = [&](std::size_t position) {
@@ -414,7 +420,7 @@ class Ledger {
             if (has_evicted_key(number) || uses.size() > 1) return;
         }
         if (command.answer_bytes > 0) return;  // A session keeps only some large answers.
-        if (changes_answers()) return;
+        if (changes_answers() || has_discarded_results_) return;
         const std::set<KeyAndSequence> kept = keys_kept_on(Process::current->volume);
         verdict_.require(
             setup_.storage == StateStorage::database && !kept.contains({key, sequence}),
@@ -459,6 +465,7 @@ class Ledger {
     // The key is ReplicaProcess::number.
     std::map<std::uint64_t, std::uint64_t> next_applied_, next_answered_;
     std::optional<std::size_t> kept_by_recovery_;
+    bool has_discarded_results_ = false;
 };
 
 }  // namespace little_raft::node::detail::simulation

@@ -97,6 +97,7 @@ class Clients {
                      world_.ledger.on_error(submission.number, *error);
                      refusal_laws_.on_error(submission, *error);
                  } else {
+                     require_right_if_cleared(submission.number, answer);
                      world_.ledger.on_answer(submission.number,
                                              submission.run->machine.read_answer(answer));
                      if (is_large) world_.record_feature("large commands");
@@ -295,6 +296,13 @@ class Clients {
     /// A wiped replica may found a second cluster, of which it warns.
     static bool takes_calls(const Computer& computer) {
         return computer.run() && !computer.has_lost_data;
+    }
+
+    void require_right_if_cleared(std::uint64_t number, std::string_view answer) {
+        world_.verdict.require(
+            !world_.is_cleared || !answer.ends_with(WatchedMachine::wrong_answer),
+            "a cleared replica repeats none of its wrong results",
+            [number] { return fmt::format("command {} got one", number); });
     }
 
     void require_bounded(std::size_t bytes) {

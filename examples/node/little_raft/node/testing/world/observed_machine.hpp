@@ -100,6 +100,7 @@ class ObservedMachine final : public WatchedMachine {
         const std::uint64_t digest = mix(user_answer.digest + program_, position + answers_diverge);
         std::string answer = to_bytes(position);
         if (input.command) answer.append(input.command->answer_bytes, 'a');
+        if (answers_diverge) answer += wrong_answer;
         return {.bytes = std::move(answer), .digest = static_cast<std::uint32_t>(digest)};
     }
 

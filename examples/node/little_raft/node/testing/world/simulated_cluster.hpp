@@ -227,6 +227,10 @@ class SimulatedCluster {
                               "a correct replica is never outvoted", [&] {
                                   return fmt::format("violated on replica {}", computer.id.value);
                               });
+        world.verdict.require(!status.is_outvoted || !world.is_cleared,
+                              "a cleared replica is not outvoted for an old difference", [&] {
+                                  return fmt::format("violated on replica {}", computer.id.value);
+                              });
         const auto& work = computer.run()->machine.leadership();
         world.verdict.require(
             !work || (status.raft.role == Role::leader && status.raft.term == work->term),

@@ -22,7 +22,10 @@ class WatchedMachine {
     WatchedMachine(const WatchedMachine&) = delete;
     virtual ~WatchedMachine() = default;
 
-    /// These change its digests, and nothing that the ledger sees.
+    /// An ObservedMachine appends this to its answers while they diverge.
+    static constexpr std::string_view wrong_answer = "wrong";
+
+    /// These change its digests and its answers' last bytes, and nothing that the ledger sees.
     bool answers_diverge = false, state_diverges = false;
     /// Its thread hangs in each command and timer until then.
     Time hangs_until = {};

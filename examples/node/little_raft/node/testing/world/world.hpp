@@ -49,7 +49,8 @@ struct World {
     std::optional<UpgradeLaws> upgrade_laws;  ///< If the setup has a rollout.
     PlacementLog placement;
     std::uint64_t processes = 0;                   ///< It counts all processes ever started.
-    std::optional<ReplicaId> diverged;             ///< LastCalls made this replica diverge.
+    std::optional<ReplicaId> diverged;             ///< DivergenceSteps made this replica diverge.
+    bool is_cleared = false;                       ///< That replica was outvoted, and serves again.
     std::map<std::string, std::uint64_t> reached;  ///< How often rare things have happened.
     Exercises exercises;
     /// All founders have been ready, and no fault has happened since. Almost no failure has a
