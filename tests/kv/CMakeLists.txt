@@ -86,6 +86,12 @@ little_raft_add_test(kv.control kv faults.cpp LABELS no_sanitizers WAITS DEPENDS
 set_tests_properties(kv.control PROPERTIES PASS_REGULAR_EXPRESSION "not linearizable|read as"
                      FAIL_REGULAR_EXPRESSION "Status: SUCCESS")
 
+if(Python3_FOUND)
+    set(script "${PROJECT_SOURCE_DIR}/tests/node/processes/file_options.py")
+    little_raft_add_test(kv.file_options kv "${script}" WAITS DEPENDS little_raft_kv_server
+                         COMMAND Python3::Interpreter "${script}" kv $<TARGET_FILE:little_raft_kv_server>)
+endif()
+
 little_raft_add_test(kv.wildcard kv main.cpp DEPENDS ${program_of_control} COMMAND ${program_of_control} "no_such_*")
 set_tests_properties(kv.wildcard PROPERTIES PASS_REGULAR_EXPRESSION "name of a single test")
 

@@ -181,15 +181,15 @@ TEST_CASE("clients_tls") {
     stranger.certify("client");
     std::vector<std::string> arguments{"--client-tls-cert", authority.path("localhost.pem")};
     Cluster cluster({.start = false});
-    auto refusal = [&] {
+    auto refusal = [&](int status) {
         cluster.set_arguments(arguments);
         cluster.start(0);
-        CHECK(cluster.process(0).reap(patience).value().code == 2);
+        CHECK(cluster.process(0).reap(patience).value().code == status);
         return tail_of(cluster.log(0), 1);
     };
-    CHECK(refusal().find("--client-tls-key") != std::string::npos);
+    CHECK(refusal(2).find("--client-tls-key") != std::string::npos);
     arguments.insert(arguments.end(), {"--client-tls-key", authority.path("client.key")});
-    CHECK(refusal().find("client.key") != std::string::npos);
+    CHECK(refusal(1).find("client.key") != std::string::npos);
     arguments.back() = authority.path("localhost.key");
 
     std::vector<std::string> command{"/usr/bin/python3",

@@ -41,7 +41,17 @@ void Cluster::start(std::size_t i, const std::vector<std::string>& arguments) {
         Process::start({command_of(i, directory(i), arguments), log(i), environment, network});
 }
 
-void Cluster::start(std::size_t i, bool joins) { start(i, first_start_of(i, joins)); }
+void Cluster::start(std::size_t i, bool joins) {
+    const std::vector<std::string> arguments = first_start_of(i, joins);
+    const bool is_beyond_loopback = options_.wire != nullptr;
+    if (is_beyond_loopback && !std::filesystem::exists(directory(i) / "replica")) {
+        std::vector<std::string> command = command_of(i, directory(i), arguments);
+        command.emplace_back("--init");
+        if (const Ran ran = run_command(command); ran.code != 0)
+            throw std::runtime_error("--init fails: " + ran.output);
+    }
+    start(i, arguments);
+}
 
 void Cluster::start_again(std::size_t i) { start(i, std::vector<std::string>{}); }
 

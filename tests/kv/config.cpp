@@ -190,6 +190,7 @@ TEST_CASE("config_password") {
 TEST_CASE("config_mistakes") {
     struct Example {
         std::string text, where, word;
+        int status = 2;
     };
     const Example examples[] = {
         {"require-pass=hidden", ":1: ", "require-pass"},
@@ -213,14 +214,16 @@ TEST_CASE("config_mistakes") {
         {"bootstrap=[SELF\nrequirepass=hidden\n[default]", ":1: ", "requirepass"},
         {"config=other", ":1: ", "config"},
         {"help", ":1: ", "help"},
-        {utf16(crlf("requirepass=hidden\n")), ": ", "save it as UTF-8"},
-        {utf16("id=1") + "x", ": ", "not a text file"},
-        {std::string("\x1f\x8b\x08\0\0\0", 6), ": ", "not a text file"},
-        {std::string(2'000'000, '\n'), ": ", "1 MiB"},
+        {"client-tls-ca =", ":1: ", "client-tls-ca"},
+        {utf16(crlf("requirepass=hidden\n")), ": ", "save it as UTF-8", 1},
+        {utf16("id=1") + "x", ": ", "not a text file", 1},
+        {std::string("\x1f\x8b\x08\0\0\0", 6), ": ", "not a text file", 1},
+        {std::string(2'000'000, '\n'), ": ", "1 MiB", 1},
     };
     for (const Example& example : examples) {
         Configured server(example.text);
-        CHECK_MESSAGE(server.exit_code() == 2, printable(example.text), "\n", server.output());
+        CHECK_MESSAGE(server.exit_code() == example.status, printable(example.text), "\n",
+                      server.output());
         std::string output = server.output();
         CHECK_MESSAGE(output.find(server.path() + example.where) != std::string::npos, output);
         CHECK_MESSAGE(output.find(example.word) != std::string::npos, output);
@@ -233,7 +236,7 @@ TEST_CASE("config_directory") {
     TemporaryDirectory files;
     std::string path = (files.path() / "data").string();
     for (const auto& [data, text] : std::vector<std::pair<std::string, std::string>>{
-             {path, path + "#1"}, {"\"" + path, "\"" + path + " #1\""}}) {
+             {path, ""}, {path, path + "#1"}, {"\"" + path, "\"" + path + " #1\""}}) {
         std::filesystem::path before = files.path() / data;
         std::filesystem::create_directories(before);
         std::ofstream(before / "raft.db") << "";
@@ -243,7 +246,8 @@ TEST_CASE("config_directory") {
                                 std::filesystem::absolute(settings.server).string(), "--id=1",
                                 "--config=" + config});
         CHECK_MESSAGE(ran.code == 2, ran.output);
-        CHECK_MESSAGE(ran.output.find(config + ":1: dir") != std::string::npos, ran.output);
+        CHECK_MESSAGE(ran.output.contains(config + (text.empty() ? ":1: --dir" : ":1: dir")),
+                      ran.output);
     }
 }
 
@@ -256,10 +260,10 @@ TEST_CASE("config_limits") {
     CHECK(maxmemory("maxmemory = 1_000_000 # a million") == "1000000]");
     CHECK(maxmemory("maxmemory=") == "0]");
     CHECK(maxmemory("maxmemory=5", {"--maxmemory", "0100"}) == "100]");
-    CHECK(maxmemory("", {"--maxmemory", " 7 "}) == "7]");
+    CHECK(maxmemory("#", {"--maxmemory", " 7 "}) == "7]");
     CHECK(maxmemory("lease-drift=") == "0]");
     for (const char* text : {"-1", "1e3", "5k", "99999999999999999999"}) {
-        Configured server("", {"--maxmemory", text});
+        Configured server("#", {"--maxmemory", text});
         CHECK_MESSAGE(server.exit_code() == 2, text);
         CHECK(server.output().find("--maxmemory") != std::string::npos);
     }
@@ -278,8 +282,8 @@ TEST_CASE("config_members") {
         return members;
     };
     const std::string saved = "\xef\xbb\xbf" + crlf(two + "\n" + three + "\n");
-    CHECK(count("", {"--bootstrap", others}) == 3);
-    CHECK(count("", {"--bootstrap", saved}) == 3);
+    CHECK(count("#", {"--bootstrap", others}) == 3);
+    CHECK(count("#", {"--bootstrap", saved}) == 3);
     CHECK(count("bootstrap = SELF " + others) == 3);
     CHECK(count("bootstrap = \"SELF\", " + others + " # all") == 3);
     CHECK(count("bootstrap = [SELF, # this one\n" + others + "\n]") == 3);
@@ -302,11 +306,11 @@ TEST_CASE("secret_file") {
     }
     CHECK(kv::to_secret("two\r\nlines\r\n") == "two\nlines");
     CHECK(kv::to_secret(" \"quoted\" # all of it \t\n") == " \"quoted\" # all of it");
-    for (const auto& [path, status] : {std::pair{"/", 1}, {"/dev/zero", 2}}) {
+    for (const char* path : {"/", "/dev/zero"}) {
         Ran ran = run_command({settings.server, "--id=1",
                                "--bootstrap=1=127.0.0.1:" + std::to_string(free_port()),
                                std::string("--secret-file=") + path});
-        CHECK_MESSAGE(ran.code == status, ran.output);
+        CHECK_MESSAGE(ran.code == 1, ran.output);
     }
     // What is no text counts byte by byte.
     for (const std::string& bytes : {std::string("\x01 \xff "), std::string("\xff\xfd\x00\xd8", 4),

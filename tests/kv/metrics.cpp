@@ -7,9 +7,9 @@
 namespace kv_tests {
 namespace {
 
-std::string get(int port, const std::string& path) {
+std::string get(int port, const std::string& path, const std::string& host = "127.0.0.1") {
     RawConnection connection({"127.0.0.1", port});
-    connection.send("GET " + path + " HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n");
+    connection.send("GET " + path + " HTTP/1.1\r\nHost: " + host + "\r\n\r\n");
     return connection.receive_to_end().value_or("");
 }
 
@@ -105,6 +105,44 @@ TEST_CASE("start_is_refused_only_for_an_open_port_or_a_new_wildcard") {
     check_ran(start({}), 2, "--allow-no-password");
     check_ran(start({"--client-tls-ca", authority.path("ca.pem")}), 1, "assign");
     check_ran(start({"--allow-no-password", "--bootstrap", "1=0.0.0.0:7001"}), 1, "assign");
+}
+
+TEST_CASE("status_page_refuses_other_hosts") {
+    const int port = free_port();
+    Cluster cluster(
+        {.replicas = 1,
+         .arguments = {"--metrics-port", std::to_string(port), "--allow-host", "a.test,b.test"}});
+    wait_until_ready(cluster, 0);
+    CHECK(get(port, "/status", "other.test").starts_with("HTTP/1.1 403 "));
+    CHECK(get(port, "/status", "b.test").starts_with("HTTP/1.1 200 "));
+    CHECK(get(port, "/metrics", "other.test").starts_with("HTTP/1.1 200 "));
+}
+
+TEST_CASE("one_authority_for_clients_and_replicas_is_refused") {
+    Authority of_replicas, of_clients;
+    std::vector<std::string> arguments = of_replicas.certify();
+    const std::string ours = read_file(of_replicas.path("ca.pem")),
+                      theirs = read_file(of_clients.path("ca.pem"));
+    arguments.insert(arguments.end(), {"--client-tls-cert", of_replicas.path("replica.pem"),
+                                       "--client-tls-key", of_replicas.path("replica.key"),
+                                       "--client-tls-ca", of_clients.path("ca.pem")});
+    Cluster cluster({.replicas = 1, .arguments = arguments});
+    wait_until_ready(cluster, 0);
+
+    // Neither side takes a renewed file that has both.
+    for (const Authority* renewed : {&of_clients, &of_replicas})
+        std::ofstream(renewed->path("ca.pem")) << ours << theirs;
+    CHECK(wait_until([&] {
+        const std::string log = read_file(cluster.log(0));
+        const std::string refusal = "keeping the previous certificate: --client-tls-ca";
+        return log.find(refusal) != log.rfind(refusal);
+    }));
+    CHECK(!read_file(cluster.log(0)).contains("was read again"));
+
+    cluster.process(0).kill_now();
+    cluster.start_again(0);
+    CHECK(cluster.process(0).reap(patience).value().code == 1);
+    CHECK(tail_of(cluster.log(0), 1).contains("use a separate CA for clients"));
 }
 
 TEST_CASE("backup_needs_a_leader") {

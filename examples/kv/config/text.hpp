@@ -11,8 +11,7 @@ namespace kv {
 
 namespace node = little_raft::node;
 using node::detail::blank_size, node::detail::ends_with_blank, node::detail::is_legible,
-    node::detail::is_utf8, node::detail::read_all, node::detail::to_secret, node::detail::to_text,
-    node::detail::trim_back;
+    node::detail::is_utf8, node::detail::to_secret, node::detail::to_text, node::detail::trim_back;
 
 inline std::string_view trim_front(std::string_view text) {
     while (std::size_t size = blank_size(text)) text.remove_prefix(size);

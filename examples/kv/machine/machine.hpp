@@ -8,6 +8,7 @@
 
 #include "batches.hpp"
 #include "little_raft/node/cluster/snapshots/snapshot_adapter.hpp"
+#include "little_raft/node/util/out_of_memory.hpp"
 #include "loader.hpp"
 #include "saver.hpp"
 #include "write_cost.hpp"
@@ -81,7 +82,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
         try {
             return loader_.advance() || copies;
         } catch (const std::exception& error) {
-            loop().fail(std::string("the leader's snapshot cannot be loaded: ") + error.what());
+            loop().fail(std::string("the leader's snapshot cannot be loaded: ") +
+                        node::detail::cause_of(error));
             return true;
         }
     }
@@ -169,9 +171,8 @@ class Machine : public node::detail::SnapshotAdapter<Machine, Command, Disk> {
             return little_raft::RaftApplyStep::done;
         } catch (const std::bad_alloc&) {
             throw std::runtime_error(fmt::format(
-                "out of memory while applying write {0}. Give the replica more memory; or, if this "
-                "write fails on all replicas, stop them and run one with --alone --skip {0}",
-                command.id.text()));
+                "out of memory while applying write {0}: {1} and run one with --alone --skip {0}",
+                command.id.text(), node::detail::advice_for_out_of_memory));
         }
     }
 

@@ -3,6 +3,7 @@
 #ifndef KV_CONNECTIONS_HPP
 #define KV_CONNECTIONS_HPP
 
+#include "certificates.hpp"
 #include "client.hpp"
 #include "figures.hpp"
 #include "options.hpp"
@@ -18,12 +19,15 @@ class Connections {
     static constexpr std::size_t unread_max = 1024 * 1024;
 
     /// `on_room` is called when a client whose reads were kept back has read enough, or has left.
-    Connections(asio::io_context& io, const ServerOptions& options, ServerFigures& figures,
-                TakeRequest take_request, std::function<void()> on_room)
+    Connections(asio::io_context& io, const ServerOptions& options,
+                ClientCertificates& certificates, ServerFigures& figures, TakeRequest take_request,
+                std::function<void()> on_room)
         : options_(options),
           figures_(figures),
           take_request_(std::move(take_request)),
           on_room_(std::move(on_room)),
+          tls_watcher_(certificates.watcher),
+          tls_(certificates.context),
           acceptor_(io),
           accept_timer_(io) {
         limits_.word_bytes = limits_.bytes = options_.request_bytes_max;
@@ -255,9 +259,8 @@ class Connections {
     ServerFigures& figures_;
     TakeRequest take_request_;
     std::function<void()> on_room_;
-    node::detail::CertificateWatcher tls_watcher_{
-        {options_.tls.files(), ClientTlsOptions::make_context_without_files, false, {log_event}}};
-    std::optional<asio::ssl::context> tls_ = options_.tls.make_context();
+    node::detail::CertificateWatcher& tls_watcher_;
+    std::optional<asio::ssl::context>& tls_;
     tcp::acceptor acceptor_;
     asio::steady_timer accept_timer_;
     Time tls_failure_logged_ = {};

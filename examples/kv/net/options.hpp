@@ -13,9 +13,10 @@ struct ServerOptions {
     std::string bind = "127.0.0.1", directory;
     std::uint16_t port = 0;  ///< To listen on. 0: that of the address.
     std::string metrics_bind = "127.0.0.1";
-    std::uint16_t metrics_port = 0;  ///< 0: there are none.
-    std::string password;            ///< Empty: none is asked for.
-    ClientTlsOptions tls;
+    std::uint16_t metrics_port = 0;          ///< 0: there are none.
+    std::vector<std::string> allowed_hosts;  ///< See node::detail::OwnHosts.
+    std::string password;                    ///< Empty: none is asked for.
+    ClientTlsOptions tls{{}, {}, {}, "--client-tls"};
     std::size_t clients_max = 10'000;
     std::size_t request_bytes_max = 16 * 1024 * 1024;
     std::size_t pipeline_max = 100'000;                  ///< Unanswered requests of one client.

@@ -61,7 +61,7 @@ class Backup {
             end({Result::try_again, error.what()});
         } catch (const std::exception& error) {
             const bool may_pass = node::detail::is_brief_shortage(error);
-            end({may_pass ? Result::try_again : Result::refused, error.what()});
+            end({may_pass ? Result::try_again : Result::refused, node::detail::cause_of(error)});
         }
         return saver_.advance() || step_ != before;
     }

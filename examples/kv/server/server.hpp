@@ -160,10 +160,13 @@ class Server {
         };
         if (options_.metrics_port == 0)
             return {.directory = options_.directory, .on_admin = on_admin};
+        node::detail::OwnHosts own_hosts;
+        own_hosts.add(options_.allowed_hosts);
         return {.directory = options_.directory,
                 .on_admin = on_admin,
                 .http = node::Address{options_.metrics_bind, options_.metrics_port},
-                .on_http = node::detail::HttpResponder(metrics_prefix)};
+                .on_http = node::detail::HttpResponder(metrics_prefix),
+                .own_hosts = own_hosts};
     }
 
     void complete_report(node::detail::Report& report) {
@@ -269,6 +272,8 @@ class Server {
     TransportOptions transport_options_;
     ReplicaId id_ = transport_options_.id;
     node::detail::Monitor monitor_{transport_options_.cluster};
+    // Before the driver, which may take long to load the keys.
+    ClientCertificates client_certificates_{options_.tls, transport_options_.check_tls_files};
     Driver driver_{*this,
                    io_,
                    io_.get_executor(),
@@ -301,7 +306,10 @@ class Server {
                            [this] { return driver_.time_to_stamp(); },
                            driver_.vitals().command_room(),
                            [this] { return driver_.is_left_out(); }};
-    Connections connections_{io_, options_, context_.figures,
+    Connections connections_{io_,
+                             options_,
+                             client_certificates_,
+                             context_.figures,
                              [this](const std::shared_ptr<Client>& client, const Words& words) {
                                  return dispatcher_.take_request(client, words);
                              },

@@ -113,7 +113,7 @@ struct Engine::Parts {
         try {
             io.run();
         } catch (const std::exception& wrong) {
-            loop.end(wrong.what());
+            loop.end(cause_of(wrong));
         }
         const std::unique_ptr<Parts> destroyed_here = std::move(self);
     }
@@ -154,6 +154,7 @@ Engine::Engine(const NodeOptions& options, const Service& service, asio::io_cont
         }
         detail::require_init_beyond_loopback(checked(options));
         detail::refuse_database_in_new_directory(options, service);
+        detail::check_certificate_files(options);
         std::optional<LoopExecutor> executor;
         std::unique_lock<std::mutex> no_handlers;
         if (io) no_handlers = executor.emplace(*io, this).exclude_handlers();
@@ -164,7 +165,7 @@ Engine::Engine(const NodeOptions& options, const Service& service, asio::io_cont
         exit_for_mistake(options.program, mistake.what());
     } catch (const std::exception& wrong) {
         if (!is_program) throw;
-        fmt::print(stderr, "{}: {}\n", options.program, wrong.what());
+        fmt::print(stderr, "{}: {}\n", options.program, cause_of(wrong));
         std::exit(1);
     }
     if (!io) parts_->thread = detail::start_thread("raft loop", [parts = parts_] { parts->run(); });

@@ -44,9 +44,9 @@ struct Front::Parts {
         access.emplace(Access::Rules{.tokens = settings.read_tokens(),
                                      .find_caller = std::move(find_caller),
                                      .allowed_origins = settings.allowed_origins(),
-                                     .allowed_hosts = settings.allowed_hosts(),
+                                     .allowed_hosts = options.allowed_hosts,
                                      .advertised_url = options.advertise});
-        const ClientTlsOptions files{settings.certificate, settings.key, {}};
+        const ClientTlsOptions files{settings.certificate, settings.key, {}, "--https"};
         certificates.emplace(CertificateWatcher::Options{
             files.files(), ClientTlsOptions::make_context_without_files, false, log});
         tls = files.make_context();
@@ -90,7 +90,7 @@ struct Front::Parts {
     }
 
     int report(const std::exception& wrong) const {
-        fmt::print(stderr, "{}: {}\n", options.program, wrong.what());
+        fmt::print(stderr, "{}: {}\n", options.program, cause_of(wrong));
         return 1;
     }
 
@@ -123,9 +123,9 @@ Front::Front(NodeCallerFunction find_caller, int argc, const char* const* argv,
     try {
         parts_->settings.check(find_caller != nullptr);
         parts_->prepare(std::move(find_caller));
+    } catch (const std::invalid_argument& mistake) {
+        exit_for_mistake(options().program, mistake.what());
     } catch (const std::exception& wrong) {
-        if (dynamic_cast<const std::invalid_argument*>(&wrong) && !is_about_unavailable_file(wrong))
-            exit_for_mistake(options().program, wrong.what());
         std::exit(parts_->report(wrong));
     }
 }

@@ -271,8 +271,9 @@ TEST_CASE("failing_next_timer_counts_as_no_timer") {
 }
 
 TEST_CASE("failing_next_timer_stops_the_replica_for_a_local_cause") {
-    for (const auto& [command, cause] : {std::pair("next_timer, out of memory", "std::bad_alloc"),
-                                         std::pair("next_timer, with a fault", "no such row")}) {
+    for (const auto& [command, cause] :
+         {std::pair("next_timer, out of memory", "out of memory: std::bad_alloc"),
+          std::pair("next_timer, with a fault", "no such row")}) {
         SoleVoter replica;
         replica.node.submit(command).wait();
         REQUIRE(eventually([&] { return replica.node.status().stopped; }));

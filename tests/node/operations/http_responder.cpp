@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include "little_raft/node/operations/monitoring_request.hpp"
 #include "tests/node/operations/sample_report.hpp"
 
 namespace http_responder_tests {
@@ -40,6 +41,34 @@ TEST_CASE("monitoring_port_ignores_header_fields") {
     CHECK(plain.ends_with("\r\n\r\nok\n"));
     for (const std::string field : {"Range: bytes=0-0", "Content-Length: 9", "no colon"})
         CHECK(response_to("GET /live HTTP/1.1\r\n" + field) == plain);
+}
+
+TEST_CASE("monitoring_port_takes_a_url_for_its_path") {
+    using little_raft::node::detail::MonitoringRequest;
+    for (const auto& [url, path] : {std::pair<std::string, std::string>{"http://a:1/live", "/live"},
+                                    {"HTTPS://[::1]/live?b=http://c/", "/live"},
+                                    {"http://a", "/"},
+                                    {"http://a?b=/live", "/"},
+                                    {"http:///live", "/unknown"},
+                                    {"http://a@b/live", "/unknown"},
+                                    {"ftp://a/live", "/unknown"},
+                                    {"/http://a/live", "/unknown"}})
+        CHECK_MESSAGE(
+            response_to("GET " + url + " HTTP/1.1") == response_to("GET " + path + " HTTP/1.1"),
+            url);
+    CHECK(MonitoringRequest("GET http://a/metrics?b HTTP/1.1\r\n\r\n").asks_for_metrics());
+    CHECK(!MonitoringRequest("HEAD /metrics HTTP/1.1\r\n\r\n").asks_for_metrics());
+}
+
+TEST_CASE("monitoring_port_judges_each_host_header_and_no_other_text") {
+    const auto is_allowed = [](const std::string& rest) {
+        return little_raft::node::detail::MonitoringRequest("GET /status HTTP/1.1\r\n" + rest)
+            .is_allowed_by({});
+    };
+    CHECK(is_allowed("\r\n"));
+    CHECK(is_allowed("Host:\tlocalhost:1 \r\nX-Forwarded-Host: a\r\n\r\nHost: a"));
+    CHECK(!is_allowed("A: b\r\nhOST:a\r\n\r\n"));
+    CHECK(!is_allowed("Host: localhost\r\nHost: a\r\n\r\n"));
 }
 
 TEST_CASE("monitoring_port_refuses_other_requests") {

@@ -34,6 +34,10 @@ foreach(script IN LISTS scripts)
         set_tests_properties(node.${name} PROPERTIES COST 10 SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
 endforeach()
+if(Python3_FOUND)
+    little_raft_add_test(node.file_options node file_options.py WAITS DEPENDS node_service
+                         COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/file_options.py" node $<TARGET_FILE:node_service>)
+endif()
 
 if(LITTLE_RAFT_EXTENDED_TESTS AND TARGET little_raft::node_http)
     little_raft_add_setup(monitoring "${PROJECT_SOURCE_DIR}/tests/build/need" deb:chromium deb:prometheus)

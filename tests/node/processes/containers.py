@@ -35,9 +35,10 @@ def test_environment(c):
     replica = Replica(["--port", "82"], variables)
     assert replica.insist("append word") == "1" and replica.ask("flags") == "good day 82 true"
     pathlib.Path("short").write_text("short\n")
-    ends(Replica([], variables | {"WORDS_SECRET_FILE": "absent"}), 1, "cannot read")
+    ends(Replica([], variables | {"WORDS_SECRET_FILE": "absent"}), 1, "--secret-file absent: No such file")
+    ends(Replica([], variables | {"WORDS_SECRET_FILE": "short"}), 1, "16 bytes")
     for name, value, text in (("WORDS_LOUD", "yes", "WORDS_LOUD must be 1"), ("WORDS_ID", "one", "--id must be a positive"),
-                              ("WORDS_SECRET_FILE", "short", "16 bytes"), ("WORDS_LEASE_DRIFT", "500", "must be below")):
+                              ("WORDS_LEASE_DRIFT", "500", "must be below")):
         ends(Replica([], variables | {name: value}), 2, text)
 
 

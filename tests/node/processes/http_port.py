@@ -175,10 +175,24 @@ def test_http_probes(c):
     assert get(c, 1, "/live")[0] == 200
 
 
+def test_http_on_loopback_refuses_other_hosts(c):
+    start(c, 1, [*c.members([1]), "--allow-host", "a.test,b.test", "--advertise", "https://own.test/api"]).insist("length")
+    wait_until(lambda: get(c, 1, "/ready")[0] == 200, "it is ready")
+    for host in "LocalHost:1", "[::1]", "192.0.2.1:80", "B.test:1", "own.test":
+        assert get(c, 1, "/status", Host=host)[0] == get(c, 1, f"http://{host}/status", Host="other.test")[0] == 200, host
+    for path in "/", "/status", "/history", "/page.js", "/status?/live":
+        status, text = get(c, 1, path, host="other.test")
+        assert status == 403 and "--allow-host" in text, path
+        assert get(c, 1, f"http://other.test{path}", "HEAD", Host="localhost") == (403, ""), path
+    for path in "/live", "/ready", "/metrics?a=b":
+        assert get(c, 1, path, Host="other.test")[0] == get(c, 1, f"http://other.test{path}")[0] == 200, path
+
+
 def test_http_after_a_fault(c):
     start(c, 1, c.members([1])).insist("length")
     c[1].ask("append-patiently too-large")
-    c[1].says("bad_alloc")
+    c[1].says("out of memory: std::bad_alloc")
+    assert c[1].log.index("with more memory") < c[1].log.index("--skip")
     wait_until(lambda: get(c, 1, "/live")[0] == 503, "it is not live")
     assert get(c, 1, "/ready")[0] == 503
     status = get(c, 1, "/status")[1]

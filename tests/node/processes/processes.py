@@ -329,7 +329,6 @@ def test_copied(c):
 
 def test_command_lines(c):
     one = f"1={c.address(1)}"
-    pathlib.Path("short").write_text("short\n")
     for line, text in {"": "--id is required", "--id 1": "--dir is required", "--id x": "positive integer",
                        "1": "is not an option", "--id -1": "positive integer", "--id 1 --id 2": "given more than once",
                        "--dir": "exactly one value"}.items():
@@ -342,7 +341,7 @@ def test_command_lines(c):
         f"--members 2{one}": "does not include replica 1", f"--members {one} --join": "cannot be combined",
         "--lease-drift 500": "must be below", "--snapshot-every 0 --heartbeat 500": "must be below",
         "--heartbeat 500": "must be below", "--timeout 5s": "positive integer", "--timeout 99999999999999": "at most one day",
-        "--secret-file short": "16 bytes",
+        "--allow-host a.test:80": "expects names",
         "--tls-ca short": "given together", "--alone=no": "not take a value", "--restore x": "needs --address",
         f"--members {one} --bind here": "takes an IP address",
     }.items():

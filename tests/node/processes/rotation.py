@@ -148,7 +148,7 @@ def test_bad_certificates(c):
               ("cert", issue("server", "ours", usage="serverAuth"), "purpose"),
               ("cert", foreign, "cannot be verified"), ("ca", foreign / "ca", "cannot be verified"),
               ("key", foreign / "key", "/key: "), ("key", pathlib.Path("locked"), "passphrase"),
-              ("ca", pathlib.Path("secret"), "/ca: "), ("cert", None, "there is no file")]
+              ("ca", pathlib.Path("secret"), "/ca: "), ("cert", None, "must be a regular file")]
 
     def start(i, directory):
         """Replicas i and 10 + i form a cluster. One cluster of all would need 90 handshakes at once."""

@@ -9,10 +9,9 @@ import socket
 import struct
 import time
 
-from cluster import SERVICE, Replica
+from cluster import SERVICE
 from harness import PORT, TIMEOUT, Process
-from processes import ends, main, offline
-from rotation import issue, make_authority
+from processes import main, offline
 
 
 def test_hangup(c):
@@ -21,20 +20,6 @@ def test_hangup(c):
     replica.process.send_signal(signal.SIGHUP)
     assert replica.insist("append word") == "1"
     replica.stop()
-
-
-def test_files_that_come_later(c):
-    make_authority("ours")
-    issue("own", "ours")
-    pathlib.Path("empty").touch()
-    files = {"--secret-file": "secret", "--also-secret-file": "secret",
-             "--tls-ca": "own/ca", "--tls-cert": "own/cert", "--tls-key": "own/key"}
-    for option in files:
-        for path, why in ("absent", "No such file"), ("own", "Is a directory"), ("empty", "it is empty"):
-            words = [f"{name}={value}" for name, value in (files | {option: path}).items()]
-            replica = Replica(["--id=1", "--dir=data1", *c.members([1]), *words])
-            ends(replica, 1, f"{path}: {why}")
-            assert "--help" not in replica.log
 
 
 def test_confined(c):

@@ -23,6 +23,9 @@ foreach(script IN LISTS scripts)
         set_tests_properties(node.service_${name} PROPERTIES SKIP_REGULAR_EXPRESSION "(^|\n)skipped: there ")
     endforeach()
 endforeach()
+set(script "${PROJECT_SOURCE_DIR}/tests/node/processes/file_options.py")
+little_raft_add_test(node.service_file_options node "${script}" WAITS DEPENDS node_ledger
+                     COMMAND Python3::Interpreter "${script}" service $<TARGET_FILE:node_ledger>)
 
 if(LITTLE_RAFT_EXTENDED_TESTS)
     little_raft_add_script(web web tests/node/service/web/run WAITS BY_NAME DEPENDS node_jobs node_ledger

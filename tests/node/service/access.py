@@ -167,6 +167,8 @@ def test_other_hosts_need_credentials():
         for line in ("GET /note", "GET /replicas", "POST /accounts/ann?amount=1"):
             status, failure = ask_for(host, line, f"Origin: http://{host}", "X-Forwarded-Host: localhost")
             assert status == 403 and f"'{host}' unless --allow-host" in failure["error"], host
+    assert ask_for("localhost", "GET http://other.test/note")[0] == 403
+    assert ask_for("other.test", "GET HTTP://a.test:1/note")[0] == 200
     assert Link("GET /note HTTP/1.0\r\n\r\n").outcome()[0] == 200, "a health check may send no Host"
     assert ask("GET /accounts/ann") == (200, 0)
     stop_all()

@@ -33,7 +33,7 @@ def test_token():
     pathlib.Path("token").write_text(TOKEN + "\u00a0\r\n", encoding="utf-8-sig")
     pathlib.Path("wide").write_text(TOKEN, encoding="utf-16")
     pathlib.Path("words").write_text(f"{TOKEN}\n{TOKEN}")
-    for flags, status in [(["--token-file", "missing"], 1), (["--token-file", "words"], 2), (["--token-file", "wide"], 2),
+    for flags, status in [(["--token-file", "missing"], 1), (["--token-file", "words"], 1), (["--token-file", "wide"], 1),
                           (TLS, 1), (TLS[:2], 2)]:
         assert subprocess.run([*PROGRAM, *flags], timeout=TIMEOUT).returncode == status and not os.path.exists("data")
     start("--token-file", "token")

@@ -88,7 +88,9 @@ def test_bad_input():
             (400, "Sequence-Number", PAY, ONE, "Client-Id: a", "Sequence-Number: 1x"),
             (400, "Client-Id", PAY, ONE, "Sequence-Number: 1"),
             (400, "255 bytes", PAY, ONE, "Client-Id: " + "a" * 256, "Sequence-Number: 1"),
-            (400, "empty", PAY, ONE, "Idempotency-Key:"),
+            (400, "empty", PAY, ONE, "Idempotency-Key:"), (400, "empty", PAY, ONE, 'Idempotency-Key: ""'),
+            (400, "empty", PAY, ONE, "Idempotency-Key: ''"), (400, "Client-Id", PAY, ONE, 'Client-Id: ""', "Sequence-Number: 1"),
+            (400, "UTF-8", PAY, ONE.encode("utf-16").decode("latin-1")), (400, "user name", "GET http://localhost:1@a.test/note"),
             (400, "cannot be combined", PAY, ONE, "Client-Id: a", "Sequence-Number: 1", "Idempotency-Key: k"),
             (400, "more than once", PAY, ONE, "Idempotency-Key: a", "Idempotency-Key: b"),
             (412, "condition", PAY, ONE, 'If-Match: "a"'),
@@ -121,7 +123,7 @@ def test_unclear_framing_ends_the_connection():
 
 def test_ordinary_requests():
     start()
-    link = Link(message(PAY, ONE) + "\r\n" + message("HEAD /accounts/ann") + message("GET http://ledger/accounts/ann"))
+    link = Link(message(PAY, ONE) + "\r\n" + message("HEAD /accounts/ann") + message("GET http://localhost/accounts/ann"))
     assert link.response() == (200, 1)
     assert link.response(has_body=False)[0] == 200 and link.fields["Content-Length"] == "2"
     assert link.response() == (200, 1) and link.fields["Cache-Control"] == "no-store"

@@ -88,6 +88,21 @@ TEST_CASE("certificate_finds_its_authority_among_namesakes") {
     ERR_clear_error();
 }
 
+TEST_CASE("authority_covers_its_own_key_and_the_authorities_that_it_has_issued") {
+    const Issued root("root", {.is_authority = true}), ours("ours", {&root, true}),
+        sibling("sibling", {&root, true}), namesake("root", {.is_authority = true});
+    const auto covers = [](const Issued& one, const Issued& other) {
+        return detail::covers(one.certificate.get(), other.certificate.get());
+    };
+    CHECK(covers(root, root));
+    CHECK(covers(ours, ours));
+    CHECK(covers(root, ours));
+    CHECK(!covers(ours, root));
+    CHECK(!covers(ours, sibling));
+    CHECK(!covers(root, namesake));
+    CHECK(ERR_peek_error() == 0);
+}
+
 TEST_CASE("certificate_lasts_as_long_as_the_first_of_its_chain_to_expire") {
     for (const long days_of_authority : {10, 1000}) {
         const Issued authority("authority", {nullptr, true, -7, days_of_authority});
@@ -117,8 +132,11 @@ TEST_CASE("certificate_files_name_the_one_that_is_at_fault") {
                 written.load();
                 FAIL("it was loaded");
             } catch (const std::runtime_error& error) {
-                CHECK(std::string_view(error.what()).starts_with(path + ": "));
-                CHECK(detail::is_about_unavailable_file(error) == (fault != "garbage"));
+                const std::string text = error.what();
+                CHECK(text.starts_with("--tls-"));
+                CHECK(text.find(' ' + path + ": ") == text.find(' '));
+                CHECK(text.contains("PEM") == (fault == "garbage"));
+                CHECK(ERR_peek_error() == 0);
             }
         }
 }
@@ -275,7 +293,8 @@ TEST_CASE("tls_file_in_utf16_is_refused_with_its_cause") {
         std::string wide = "\xff\xfe";
         for (const char letter : read_all(path)) wide += {letter, '\0'};
         std::ofstream(path) << wide;
-        CHECK_THROWS_WITH(written.load(),
-                          (path + ": it looks like UTF-16; save it as UTF-8").c_str());
+        CHECK_THROWS_WITH(
+            written.load(),
+            doctest::Contains((path + ": it looks like UTF-16; save it as UTF-8").c_str()));
     }
 }

@@ -7,7 +7,7 @@
 
 #include <fstream>
 
-#include "little_raft/node/util/secret_file.hpp"
+#include "little_raft/node/util/option_file.hpp"
 #include "tests/node/fixtures/scratch.hpp"
 
 namespace {
@@ -67,28 +67,30 @@ TEST_CASE("secret_is_the_same_from_any_editor") {
     CHECK(to_secret("\x01\xff \r\n") == "\x01\xff ");
 }
 
-TEST_CASE("secret_file_that_may_yet_come_is_told_from_a_wrong_one") {
+TEST_CASE("secret_file_gives_its_secret_or_the_cause") {
     const Scratch scratch;
     const std::string path = scratch.path + "/secret";
     const auto read_back = [&](const std::optional<std::string>& content) -> std::string {
         if (content) std::ofstream(path, std::ios::binary) << *content;
         try {
-            return read_secret_file(path);
-        } catch (const std::invalid_argument& wrong) {
-            return little_raft::node::detail::is_about_unavailable_file(wrong) ? "unavailable"
-                                                                               : "wrong";
+            return OptionFile{"--secret", path}.read_secret();
+        } catch (const std::runtime_error& wrong) {
+            const std::string name = "--secret " + path + ": ", text = wrong.what();
+            REQUIRE(text.starts_with(name));
+            return text.substr(name.size());
         }
     };
     const std::string secret(16, 's');
-    CHECK(read_back(std::nullopt) == "unavailable");
+    CHECK(read_back(std::nullopt) == "No such file or directory");
     for (const char* blank : {"", "\n", " \r\n", "\xef\xbb\xbf\r\n"})
-        CHECK(read_back(blank) == "unavailable");
-    CHECK(read_back(secret.substr(1) + "\n") == "wrong");
+        CHECK(read_back(blank) == "it is empty");
+    CHECK(read_back(secret.substr(1) + "\n") == "it must contain at least 16 bytes");
     CHECK(read_back(secret) == secret);
-    CHECK(read_back(recode(secret, "UTF-8", "UTF-16LE")) == "wrong");
+    CHECK(read_back(recode(secret, "UTF-8", "UTF-16LE")) ==
+          "it looks like UTF-16; save it as UTF-8");
     CHECK(read_back(secret + " \t\xc2\xa0\r\n") == secret);
     CHECK(read_back(secret + "\r\na\rb\r\r\nc") == secret + "\na\nb\n\nc");
-    CHECK(read_back(std::string(text_bytes_max + 1, '\x01')) == "wrong");
+    CHECK(read_back(std::string(text_bytes_max + 1, '\x01')) == "it is larger than 1 MiB");
     // Of what is no text, only the line ends at its end are dropped.
     for (const char odd : {'\0', '\x01', '\x7f', '\xff'})
         CHECK(read_back(secret + odd + "\r\n \r\n") == secret + odd + "\r\n ");

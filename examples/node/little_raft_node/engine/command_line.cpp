@@ -65,8 +65,9 @@ NodeOptions link_node_compiled_or_engine_cpp::read_command_line(int argc, const 
         take_own_flags(line, own);
         take_options(std::move(line), options);
     } catch (const std::invalid_argument& mistake) {
-        if (!is_about_unavailable_file(mistake)) exit_for_mistake(options.program, mistake.what());
-        fmt::print(stderr, "{}: {}\n", options.program, mistake.what());
+        exit_for_mistake(options.program, mistake.what());
+    } catch (const std::runtime_error& unusable_file) {
+        fmt::print(stderr, "{}: {}\n", options.program, unusable_file.what());
         std::exit(1);
     }
     return options;

@@ -32,7 +32,7 @@ NodeOptions read_command_line(int argc, const char* const* argv, NodeOptions opt
 
 /// Reads the command line into `options`, up to a word "--": what follows that is the program's
 /// own. Exits after --help and --version, with status 2 after a mistake, and with status 1 if a
-/// file is missing, unreadable or empty, so that a supervisor tries again. As process 1 of a
+/// file is missing or unusable, so that a supervisor tries again. As process 1 of a
 /// container, it lets SIGTERM and SIGINT end the program even outside Node::wait().
 inline NodeOptions node_options(int argc, const char* const* argv, NodeOptions options,
                                 const NodeProgramOptions& own) {

@@ -5,7 +5,7 @@
 
 #include <ranges>
 
-#include "../util/secret_file.hpp"
+#include "../util/option_file.hpp"
 #include "arguments.hpp"
 
 namespace little_raft::node::detail {
@@ -21,7 +21,8 @@ class FlagTable {
     }
     FlagTable(const FlagTable&) = delete;
 
-    /// Sets the options. Throws std::invalid_argument for a bad value or an unknown flag.
+    /// Sets the options. Throws std::invalid_argument for a bad value or an unknown flag, and
+    /// std::runtime_error for an unusable file.
     void take_from(CommandLine line) {
         for (const Flag& flag : running_) flag.take(line, flag.name());
         // Safety: a variable that stays set would repeat these at each start.
@@ -29,8 +30,11 @@ class FlagTable {
         for (const Flag& flag : offline_) flag.take(line, flag.name());
         line.refuse_the_rest();
         if (never_forks_) options_.fork_snapshots = false;
-        if (!secret_file_.empty()) options_.secret = read_secret_file(secret_file_);
-        if (!also_secret_file_.empty()) options_.also_secret = read_secret_file(also_secret_file_);
+        if (!secret_file_.empty())
+            options_.secret = OptionFile{"--secret-file", secret_file_}.read_secret();
+        if (!also_secret_file_.empty())
+            options_.also_secret =
+                OptionFile{"--also-secret-file", also_secret_file_}.read_secret();
     }
 
     /// The text of --help. It shows the values that the options had at first as the defaults.
@@ -136,7 +140,21 @@ class FlagTable {
                            "hold the state machine at this version, so that you can roll back"),
             flag("--http [IP:]PORT", options_.http,
                  "serve the status page, /metrics, /live and /ready, if built in"),
+            {"--allow-host NAME...",
+             "further names by which --http on loopback, and a service without a\n"
+             "token, may be reached",
+             [this](CommandLine& line, auto& name) { take_allowed_hosts(line, name); }},
         };
+    }
+
+    void take_allowed_hosts(CommandLine& line, const std::string& name) {
+        if (!line.has(name)) return;
+        std::vector<std::string> lists;
+        line.take(name, lists);
+        options_.allowed_hosts.clear();
+        for (const std::string& list : lists)
+            for (const auto host : std::views::split(list, ','))
+                options_.allowed_hosts.emplace_back(std::string_view(host));
     }
 
     std::vector<Flag> offline_flags() {

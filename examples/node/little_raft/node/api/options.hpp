@@ -8,7 +8,7 @@
 #include "../codec/messages.hpp"
 #include "../domain/placement_notice.hpp"
 #include "../domain/test_hooks.hpp"
-#include "../util/address.hpp"
+#include "../util/http_hosts.hpp"
 #include "../util/limits.hpp"
 #include "../util/logger.hpp"
 #include "command_id.hpp"
@@ -122,6 +122,10 @@ struct NodeOptions {
     /// replica keeps answering meanwhile. It forks the whole process, which can double its memory.
     bool fork_snapshots = false;
 
+    /// Names by which `http` on loopback and a NodeService without credentials may be reached,
+    /// besides localhost, IP addresses and the host in `advertise`.
+    std::vector<std::string> allowed_hosts = {};
+
     /// Whether the options ask for Node::recover instead of a running replica.
     bool recovers() const {
         return !restore.empty() || alone || !moves.empty() || init || inspect || replay;
@@ -219,6 +223,7 @@ inline NodeOptions checked(NodeOptions o) {
     if (!o.http.empty()) o.http = detail::to_http_address(o.http).text();
     require(o.http.empty() || o.on_http || o.recovers(),
             "--http needs a program that calls little_raft::with_node_http");
+    for (const std::string& name : o.allowed_hosts) detail::check_allowed_host(name);
     require(!o.cluster.empty() && o.cluster.size() <= 255, "--cluster must be 1 to 255 bytes long");
     require(o.advertise.size() <= detail::advertised_bytes_max,
             "--advertise must be at most 1024 bytes long");

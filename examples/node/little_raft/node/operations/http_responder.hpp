@@ -11,6 +11,7 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 
+#include "../util/http_hosts.hpp"
 #include "metrics.hpp"
 #include "status.hpp"
 #include "status_page.hpp"
@@ -24,7 +25,8 @@ class HttpResponder {
     explicit HttpResponder(std::string metrics_prefix)
         : metrics_prefix_(std::move(metrics_prefix)) {}
 
-    /// No header field affects the response, so the parser gets only the request line.
+    /// OperatorPorts has checked the host, and no other field matters, so the parser gets only the
+    /// request line.
     std::string operator()(std::string_view request, const Report& report) const {
         if (request.find("\r\n\r\n") == request.npos)
             return text_of({Status::bad_request, "The request is too long.\n"});
@@ -38,7 +40,7 @@ class HttpResponder {
         if (method != Verb::get && method != Verb::head)
             return text_of({Status::method_not_allowed, "This port is read-only.\n"});
         const std::string target(parser.get().target());
-        return text_of(page_at(target.substr(0, target.find('?')), report), method == Verb::get);
+        return text_of(page_at(RequestTarget(target).path(), report), method == Verb::get);
     }
 
  private:

@@ -12,6 +12,7 @@
 #include "../cluster/health/monitor.hpp"
 #include "../util/threads.hpp"
 #include "admin_session.hpp"
+#include "monitoring_request.hpp"
 #include "request_port.hpp"
 #include "user_metrics.hpp"
 
@@ -26,6 +27,7 @@ struct OperatorPortOptions {
     /// Turns the bytes of a request into the bytes of its response.
     std::function<std::string(std::string_view, const Report&)> on_http = {};
     UserMetrics::LogError log_error = {};  ///< It is needed if a hook for metrics is set.
+    OwnHosts own_hosts = {};               ///< The others are refused if `http` is on loopback.
 };
 
 /// Operators need answers most when the loop hangs, so the ports have their own thread, which never
@@ -74,24 +76,30 @@ class OperatorPorts {
     static constexpr std::chrono::milliseconds pause{5};
 
     void open_http_port(const Logger& log) {
-        auto on_request = [this](std::string_view bytes) {
-            const auto collection =
-                asks_for_metrics(bytes) ? user_metrics_.begin(Clock::now()) : nullptr;
-            return [this, collection, request = std::string(bytes)](std::string& response) {
-                std::optional<UserMetricsReport> metrics;
-                if (collection) metrics = user_metrics_.poll(*collection, Clock::now());
-                if (collection && !metrics) return false;
-                report().user_metrics = std::move(metrics);
-                response = options_.on_http(request, report());
-                return true;
-            };
-        };
+        auto on_request = [this](std::string_view bytes) { return begin_http_request(bytes); };
         ports_.emplace_back(listen_for_http(*options_.http), "\r\n\r\n", on_request);
         log.info("the status page is at http://{}/", options_.http->text());
     }
 
-    static bool asks_for_metrics(std::string_view request) {
-        return request.starts_with("GET /metrics ") || request.starts_with("GET /metrics?");
+    /// Returns a function that sets the response, or returns false while that is not ready.
+    std::function<bool(std::string&)> begin_http_request(std::string_view bytes) {
+        const MonitoringRequest head(bytes);
+        const bool is_on_loopback = kind_of_host(options_.http->host) == HostKind::loopback;
+        if (is_on_loopback && !head.is_allowed_by(options_.own_hosts))
+            return [head](std::string& response) {
+                response = head.refusal();
+                return true;
+            };
+        const auto collection =
+            head.asks_for_metrics() ? user_metrics_.begin(Clock::now()) : nullptr;
+        return [this, collection, request = std::string(bytes)](std::string& response) {
+            std::optional<UserMetricsReport> metrics;
+            if (collection) metrics = user_metrics_.poll(*collection, Clock::now());
+            if (collection && !metrics) return false;
+            report().user_metrics = std::move(metrics);
+            response = options_.on_http(request, report());
+            return true;
+        };
     }
 
     void open_admin_socket() {

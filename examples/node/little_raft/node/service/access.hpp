@@ -2,7 +2,6 @@
 #ifndef LITTLE_RAFT_NODE_SERVICE_ACCESS_HPP
 #define LITTLE_RAFT_NODE_SERVICE_ACCESS_HPP
 
-#include "../util/address.hpp"
 #include "../util/crypto.hpp"
 #include "header_values.hpp"
 
@@ -21,7 +20,11 @@ class Access {
         std::string advertised_url = {};
     };
 
-    explicit Access(Rules rules) : rules_(std::move(rules)) {}
+    explicit Access(Rules rules) : rules_(std::move(rules)) {
+        own_hosts_.add(rules_.allowed_hosts);
+        own_hosts_.add(rules_.allowed_origins);
+        own_hosts_.add({rules_.advertised_url});
+    }
 
     bool has_callers() const { return rules_.find_caller != nullptr; }
 
@@ -29,8 +32,8 @@ class Access {
     std::string admit(const Request& request) const {
         if (!rules_.tokens.empty() && !has_token(request))
             throw unauthorized("the Authorization: Bearer TOKEN header is missing or invalid");
-        // Safety: by DNS rebinding, any page can reach loopback under its own site's name.
-        if (rules_.tokens.empty() && !has_callers() && request.host && !is_own(*request.host))
+        if (rules_.tokens.empty() && !has_callers() && request.host &&
+            !own_hosts_.contains(*request.host))
             throw Refusal(403, "a service without a token rejects the Host '" + *request.host +
                                    "' unless --allow-host lists its name");
         // Safety: a caller may come from a header that the browser or a proxy adds for any page.
@@ -77,17 +80,6 @@ class Access {
                            std::bind_front(equals_in_any_case, origin));
     }
 
-    bool is_own(std::string_view host) const {
-        const std::string name(host_name_in(host));
-        const auto has_name = [&](std::string_view own) {
-            return equals_in_any_case(host_name_in(own), name);
-        };
-        return kind_of_host(name) != HostKind::name || has_name("localhost") ||
-               has_name(rules_.advertised_url) ||
-               std::ranges::any_of(rules_.allowed_origins, has_name) ||
-               std::ranges::any_of(rules_.allowed_hosts, has_name);
-    }
-
     bool has_token(const Request& request) const {
         return request.authorization &&
                std::any_of(rules_.tokens.begin(), rules_.tokens.end(),
@@ -115,6 +107,7 @@ class Access {
     }
 
     const Rules rules_;
+    OwnHosts own_hosts_;
 };
 
 }  // namespace little_raft::node::detail::web

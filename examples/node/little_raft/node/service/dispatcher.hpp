@@ -85,20 +85,26 @@ class Dispatcher {
         return {.body = body_of(urls)};
     }
 
+    /// Safety: a script that quotes an unset variable would give all of its requests the same key.
+    /// The quotes around any other key stay a part of it, because keys are stored.
+    static bool is_empty_key(std::string_view key) {
+        return key.empty() || key == "\"\"" || key == "''";
+    }
+
     /// Adds the key and the number by which the node recognizes a retry. Throws Refusal.
     static NodeSubmitOptions with_key(NodeSubmitOptions how, const Request& request,
                                       const Target& target) {
         if (request.client_id || request.sequence_number) {
             how.key = request.client_id.value_or("");
             how.sequence = to_positive(request.sequence_number.value_or("")).value_or(0);
-            if (how.key.empty() || how.sequence == 0)
+            if (is_empty_key(how.key) || how.sequence == 0)
                 throw Refusal(400,
                               "Client-Id and Sequence-Number must be sent together, and "
                               "Sequence-Number must be a positive integer");
             if (request.idempotency_key)
                 throw Refusal(400, "Idempotency-Key cannot be combined with Client-Id");
         } else if (request.idempotency_key) {
-            if (request.idempotency_key->empty())
+            if (is_empty_key(*request.idempotency_key))
                 throw Refusal(400, "the Idempotency-Key header is empty");
             // The cluster stores this key, so it is a stored format. The arguments are no part of
             // it, or a request that reuses the key would be applied instead of being refused.

@@ -48,22 +48,6 @@ inline Duration patience_of(const Request& request) {
     return Duration::max();
 }
 
-/// The host of a URL or of a header, with the port unless it is the default port.
-inline std::string_view host_in(std::string_view text, std::string_view default_port) {
-    if (const std::size_t at = text.find("://"); at != text.npos) text.remove_prefix(at + 3);
-    text = text.substr(0, text.find('/'));
-    if (text.ends_with(default_port)) text.remove_suffix(default_port.size());
-    return text;
-}
-
-/// The host of a URL or of a header, without the port and the brackets of an IPv6 address.
-inline std::string_view host_name_in(std::string_view text) {
-    text = host_in(text, "");
-    if (text.starts_with('[') && text.find(']') != text.npos)
-        return text.substr(1, text.find(']') - 1);
-    return text.substr(0, text.find(':'));
-}
-
 /// Returns whether a browser has sent the request for a page that is not the service's own page.
 /// Over plain HTTP, browsers send Sec-Fetch-Site only to localhost and loopback addresses. A proxy
 /// may rewrite Host. X-Forwarded-Host needs a preflight, which only allowed origins pass.

@@ -17,7 +17,7 @@ class JsonParser {
         // The library would take a zero byte for the end of the text.
         if (text.find('\0') != text.npos)
             throw std::invalid_argument(
-                "the request body is not valid JSON: it contains a zero byte");
+                "the request body is not valid JSON: it must be UTF-8, without a zero byte");
         json value;
         JsonParser parser(value);
         json::sax_parse(text, &parser);

@@ -8,6 +8,7 @@
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/string_body.hpp>
 
+#include "../util/http_hosts.hpp"
 #include "request_headers.hpp"
 #include "responses.hpp"
 
@@ -146,7 +147,6 @@ class RequestReader {
     void take_header(Request& request) {
         auto& header = parser_.get();
         request.method = std::string(header.method_string());
-        request.target = std::string(header.target());
         std::optional<std::string> encoding;
         for (const auto& field : header) {
             const std::string_view name(field.name_string().data(), field.name_string().size());
@@ -171,6 +171,7 @@ class RequestReader {
         }
         if (!request.host && header.version() > 10)
             throw Refusal(400, "the Host header is missing");
+        take_target({header.target().data(), header.target().size()}, request);
         // A proxy could see the end of such a body elsewhere [RFC 9112 6.1].
         if (encoding && (!parser_.chunked() || header.version() == 10))
             throw Refusal(400, "the length of the request body is ambiguous");
@@ -178,6 +179,12 @@ class RequestReader {
             throw Refusal(501, "the only supported Transfer-Encoding is chunked");
         request.keeps_alive = parser_.keep_alive();
         header.clear();
+    }
+
+    static void take_target(std::string_view text, Request& request) {
+        RequestTarget target(text);
+        request.target = std::move(target.origin_form);
+        if (target.host) request.host = std::move(target.host);
     }
 
     /// The caller compares the sizes first, so that most names cost no call.

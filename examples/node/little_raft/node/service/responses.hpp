@@ -7,6 +7,7 @@
 
 #include <boost/beast/http/status.hpp>
 
+#include "../util/out_of_memory.hpp"
 #include "../util/unicode.hpp"
 #include "routes.hpp"
 
@@ -123,6 +124,9 @@ inline Response response_to_exception(bool was_submitted = false) {
         return response_to(refusal);
     } catch (const Unsendable& why) {
         text = told = std::string("the result cannot be sent: ") + why.what();
+    } catch (const std::bad_alloc&) {
+        text = out_of_memory;
+        told = "the replica is out of memory";
     } catch (const std::exception& thrown) {
         text = thrown.what();
         if (!was_submitted && dynamic_cast<const std::invalid_argument*>(&thrown))

@@ -37,20 +37,16 @@ inline std::string decode_percents(std::string_view text) {
     return decoded;
 }
 
-/// The target of a request [RFC 9112 3.2].
+/// The path and the query of a request; see RequestTarget.
 struct Target {
     explicit Target(std::string_view text) {
         if (text.find('#') != text.npos)
             throw Refusal(400, "a # in the URL must be written as %23");
         const std::size_t mark = text.find('?');
         if (mark != text.npos) query = text.substr(mark + 1);
-        std::string_view path = text.substr(0, mark);
-        if (const std::size_t host = path.find("://");
-            !path.starts_with('/') && host != path.npos) {
-            const std::size_t slash = path.find('/', host + 3);
-            path = slash == path.npos ? "/" : path.substr(slash);
-        }
-        if (!path.starts_with('/')) throw Refusal(400, "the path must begin with /");
+        const std::string_view path = text.substr(0, mark);
+        if (!path.starts_with('/'))
+            throw Refusal(400, "the path must begin with /, or be an http URL without a user name");
         segments = split(path.substr(1), '/');
         for (std::string& segment : segments) segment = decode_percents(segment);
     }

@@ -6,14 +6,10 @@
 #include "../api/options.hpp"
 #include "../api/program_options.hpp"
 #include "../util/limits.hpp"
-#include "../util/secret_file.hpp"
+#include "../util/option_file.hpp"
 #include "router.hpp"
 
 namespace little_raft::node::detail::web {
-
-inline bool is_ascii_word(std::string_view text) {
-    return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
-}
 
 /// Browsers have one spelling for an origin, so another spelling would never match.
 inline bool is_origin(std::string_view text) {
@@ -28,7 +24,7 @@ struct Settings {
     std::string host = "127.0.0.1";
     std::uint16_t port = 8000;
     std::string token_file, also_token_file, certificate, key;
-    std::vector<std::string> origin_lists, host_lists;
+    std::vector<std::string> origin_lists;
     bool allows_plain_http = false;
     std::uint64_t connections_max = 12'000, body_bytes_max = 1 << 20;
     Duration client_timeout = std::chrono::seconds(30);
@@ -43,8 +39,6 @@ struct Settings {
              "second accepted token, for rotating the token"},
             {"--allow-origin ORIGIN...", &origin_lists,
              "origins whose web pages may call the service (CORS)"},
-            {"--allow-host NAME...", &host_lists,
-             "further names by which clients may reach a service without a token"},
             {"--allow-plain-http", &allows_plain_http,
              "accept credentials without TLS although --host is not loopback"},
             {"--https-cert FILE", &certificate, "TLS certificate for clients; needs --https-key"},
@@ -72,7 +66,7 @@ struct Settings {
         return ignored;
     }
 
-    /// Throws std::invalid_argument, like the next three functions.
+    /// Throws std::invalid_argument.
     void check(bool has_callers) const {
         const bool is_local = kind_of_host(host) == HostKind::loopback;
         require(is_local || !token_file.empty() || has_callers,
@@ -89,18 +83,20 @@ struct Settings {
         require(body_bytes_max <= command_bytes_max, "--body-bytes-max must be at most 16777216");
     }
 
+    /// Throws as OptionFile does.
     std::vector<std::string> read_tokens() const {
         std::vector<std::string> tokens;
-        for (const std::string& file : {token_file, also_token_file}) {
-            if (file.empty()) continue;
-            tokens.push_back(read_secret_file(file));
-            require(is_ascii_word(tokens.back()),
-                    "the token in " + file +
-                        " must be a single ASCII word, so that clients can send it");
+        for (const OptionFile& file : {OptionFile{"--token-file", token_file},
+                                       OptionFile{"--also-token-file", also_token_file}}) {
+            if (file.path.empty()) continue;
+            tokens.push_back(file.read_secret());
+            if (!is_ascii_word(tokens.back()))
+                file.refuse("the token must be a single ASCII word, so that clients can send it");
         }
         return tokens;
     }
 
+    /// Throws std::invalid_argument.
     std::vector<std::string> allowed_origins() const {
         std::vector<std::string> origins;
         for (const std::string& list : origin_lists)
@@ -112,20 +108,6 @@ struct Settings {
                 origins.push_back(origin);
             }
         return origins;
-    }
-
-    std::vector<std::string> allowed_hosts() const {
-        std::vector<std::string> names;
-        for (const std::string& list : host_lists)
-            for (const std::string& name : split(list, ',')) {
-                require(!name.empty() && is_ascii_word(name) &&
-                            name.find_first_of(":/*?#@") == name.npos,
-                        "--allow-host expects names such as app.example, without a scheme, port or "
-                        "wildcard, not '" +
-                            name + "'");
-                names.push_back(name);
-            }
-        return names;
     }
 
     /// Returns the URL for clients. A service on all interfaces takes the host from `address`. The

@@ -238,6 +238,7 @@ concept Disk = Host<D> && requires(const std::string& path) {
     typename D::DirectWriter;
     typename D::MappedPage;
     { D::exists(path) } -> std::same_as<bool>;
+    { D::is_regular_file(path) } -> std::same_as<bool>;
     { D::list(path) } -> std::same_as<std::vector<std::string>>;
     { D::list_directories(path) } -> std::same_as<std::vector<std::string>>;
     { D::is_same_file(path, path) } -> std::same_as<bool>;
@@ -261,6 +262,9 @@ struct PosixDisk : SystemHost {
     using MappedPage = detail::MappedPage;
 
     static bool exists(const std::string& path) { return std::filesystem::exists(path); }
+    static bool is_regular_file(const std::string& path) {
+        return std::filesystem::is_regular_file(path);
+    }
     /// The names of the regular files.
     static std::vector<std::string> list(const std::string& directory) {
         std::vector<std::string> names;

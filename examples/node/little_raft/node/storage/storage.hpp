@@ -14,6 +14,7 @@
 #include <functional>
 #include <mutex>
 
+#include "../util/out_of_memory.hpp"
 #include "compaction_room.hpp"
 #include "disk_room.hpp"
 #include "history.hpp"
@@ -477,7 +478,7 @@ class DiskStorage : public detail::ReplicaFile<Disk> {
         try {
             if (!has_failed_) write();
         } catch (const std::exception& failure) {
-            fail(failure.what());
+            fail(detail::cause_of(failure));
         }
     }
 

@@ -19,6 +19,15 @@ bool has_signed(X509* authority, Certificate* certificate) {
     return is_valid;
 }
 
+/// Whether whoever trusts `authority` also accepts the certificates that `other` has issued.
+inline bool covers(X509* authority, X509* other) {
+    ERR_set_mark();
+    const bool has_same_key =
+        EVP_PKEY_eq(X509_get0_pubkey(authority), X509_get0_pubkey(other)) == 1;
+    ERR_pop_to_mark();
+    return has_same_key || has_signed(authority, other);
+}
+
 /// For a certificate without a key identifier, OpenSSL takes the first authority with the issuer's
 /// name. An authority and its successor often have the same name, so the signature decides here.
 template <class Certificate>

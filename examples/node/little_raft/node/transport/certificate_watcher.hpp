@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "../util/logger.hpp"
+#include "../util/out_of_memory.hpp"
 #include "../util/threads.hpp"
 #include "certificates.hpp"
 
@@ -24,6 +25,7 @@ class CertificateWatcher {
         /// Peers have the same authorities, so a certificate that these refuse is of no use.
         bool is_mutual;
         Logger log;
+        std::function<void()> check = {};  ///< Throws in the job if new files must not be used.
     };
 
     /// Construct the watcher before the files are first read, so that no change is missed.
@@ -88,20 +90,17 @@ class CertificateWatcher {
             require_usable(found.facts);
             found.context = std::move(context);
         } catch (const std::exception& wrong) {
-            found.error = wrong.what();
+            found.error = cause_of(wrong);
         }
         return found;
     }
 
     asio::ssl::context load() const {
         const CertificateFiles& files = options_.files;
-        for (const std::string* path : {&files.ca, &files.certificate, &files.key})
-            if (!path->empty() && !std::filesystem::is_regular_file(*path))
-                throw std::runtime_error("there is no file " + *path);
+        for (const OptionFile& file : {files.ca_file(), files.certificate_file(), files.key_file()})
+            file.refuse_pipe("all TLS files are reloaded when one changes");
+        if (options_.check) options_.check();
         asio::ssl::context context = options_.make_context();
-        // OpenSSL would ask for a pass phrase on the terminal.
-        SSL_CTX_set_default_passwd_cb(context.native_handle(),
-                                      [](char*, int, int, void*) { return -1; });
         files.load_into(context);
         return context;
     }

@@ -9,53 +9,33 @@
 #include <ctime>
 #include <filesystem>
 
-#include "../util/text_file.hpp"
-#include "../util/unavailable_file.hpp"
 #include "certificate_trust.hpp"
+#include "pem_files.hpp"
 
 namespace little_raft::node::detail {
-
-/// Returns why OpenSSL has rejected a file. Its own message does not mention the encoding.
-inline std::string explain_content(const std::string& file, const std::system_error& error) {
-    try {
-        if (std::filesystem::is_regular_file(file)) refuse_utf16(read_all(file));
-    } catch (const std::runtime_error& wrong) {
-        return wrong.what();
-    }
-    return error.code().message();
-}
 
 /// The paths of files in the PEM format.
 struct CertificateFiles {
     std::string ca;  ///< If it is empty, the other side needs no certificate.
     std::string certificate, key;
+    std::string option_prefix = "--tls";  ///< The options end in -ca, -cert and -key.
 
-    /// Throws an error that names the file if a file is unreadable or invalid.
+    OptionFile ca_file() const { return {option_prefix + "-ca", ca}; }
+    OptionFile certificate_file() const { return {option_prefix + "-cert", certificate}; }
+    OptionFile key_file() const { return {option_prefix + "-key", key}; }
+
+    /// Reads each file once. Throws as OptionFile does.
     void load_into(asio::ssl::context& context) const {
-        const std::string* file = nullptr;
-        // Without a callback, OpenSSL would prompt for a passphrase, and wait.
-        const auto is_encrypted = std::make_shared<bool>(false);
-        context.set_password_callback([is_encrypted](std::size_t, auto) {
-            *is_encrypted = true;
-            return std::string();
-        });
-        try {
-            if (!ca.empty()) context.load_verify_file(*(file = &ca));
-            context.use_certificate_chain_file(*(file = &certificate));
-            context.use_private_key_file(*(file = &key), asio::ssl::context::pem);
-        } catch (const std::system_error& error) {
-            if (*is_encrypted)
-                throw std::runtime_error(
-                    *file + " is encrypted: remove its passphrase, for example with openssl pkey");
-            if (const std::string why = why_unavailable(*file); !why.empty())
-                throw UnavailableFileError<std::runtime_error>(*file + ": " + why);
-            throw std::runtime_error(*file + ": " + explain_content(*file, error));
-        }
-        if (SSL_CTX_check_private_key(context.native_handle()) != 1)
-            throw std::runtime_error(key + " is not the private key for " + certificate);
-        if (ca.empty()) return;
-        context.set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert);
-        trust_each_authority(context.native_handle());
+        SSL_CTX* native = context.native_handle();
+        if (!ca.empty()) load_authorities(native);
+        const std::vector<SharedCertificate> chain =
+            PemReader(certificate_file()).read_certificates();
+        const std::shared_ptr<EVP_PKEY> private_key = PemReader(key_file()).read_key();
+        require_pair(chain, private_key.get());
+        require_accepted(SSL_CTX_use_certificate(native, chain[0].get()), certificate_file());
+        for (std::size_t i = 1; i < chain.size(); ++i)
+            require_accepted(SSL_CTX_add1_chain_cert(native, chain[i].get()), certificate_file());
+        require_accepted(SSL_CTX_use_PrivateKey(native, private_key.get()), key_file());
     }
 
     CertificateFiles absolute() const {
@@ -76,6 +56,36 @@ struct CertificateFiles {
                                            file.st_ctim.tv_sec, file.st_ctim.tv_nsec});
         }
         return numbers;
+    }
+
+ private:
+    void load_authorities(SSL_CTX* context) const {
+        X509_STORE* store = SSL_CTX_get_cert_store(context);
+        for (const SharedCertificate& authority : PemReader(ca_file()).read_certificates())
+            require_accepted(X509_STORE_add_cert(store, authority.get()), ca_file());
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+        trust_each_authority(context);
+    }
+
+    void require_pair(const std::vector<SharedCertificate>& chain, EVP_PKEY* private_key) const {
+        const auto own = std::find_if(chain.begin(), chain.end(), [&](const auto& candidate) {
+            return X509_check_private_key(candidate.get(), private_key) == 1;
+        });
+        ERR_clear_error();
+        if (own == chain.end())
+            key_file().refuse("it is not the private key for " + certificate_file().name());
+        if (own != chain.begin())
+            certificate_file().refuse("the chain is in the wrong order; the certificate for " +
+                                      key_file().name() + " must come first, followed by its CAs");
+    }
+
+    /// OpenSSL refuses, for example, a key or a signature that is too weak.
+    static void require_accepted(long result, const OptionFile& file) {
+        if (result == 1) return;
+        const char* reason = ERR_reason_error_string(ERR_peek_last_error());
+        ERR_clear_error();
+        file.refuse(std::string("OpenSSL does not accept it: ") +
+                    (reason ? reason : "unknown error"));
     }
 };
 

@@ -14,19 +14,20 @@ namespace little_raft::node::detail {
 struct ClientTlsOptions {
     std::string certificate, key;  ///< Files; both or none.
     std::string ca;                ///< If it is given, clients need a certificate of it.
+    std::string option_prefix;     ///< See CertificateFiles.
 
     /// Nothing if there is no TLS. Throws, and names the file, if one is not what it should be.
     std::optional<asio::ssl::context> make_context() const {
-        if (certificate.empty() && key.empty() && ca.empty()) return std::nullopt;
-        if (certificate.empty() || key.empty())
-            throw std::runtime_error(
-                "TLS for clients needs --client-tls-cert and --client-tls-key");
+        LITTLE_RAFT_ASSERT(certificate.empty() == key.empty(), "the options were checked");
+        if (certificate.empty()) return std::nullopt;
         asio::ssl::context context = make_context_without_files();
         files().load_into(context);
         return context;
     }
 
-    CertificateFiles files() const { return {.ca = ca, .certificate = certificate, .key = key}; }
+    CertificateFiles files() const {
+        return {.ca = ca, .certificate = certificate, .key = key, .option_prefix = option_prefix};
+    }
 
     static asio::ssl::context make_context_without_files() {
         asio::ssl::context context(asio::ssl::context::tls_server);

@@ -76,6 +76,18 @@ CertificateFiles certificate_files_of(const auto& options) {
     return {.ca = options.tls_ca, .certificate = options.tls_certificate, .key = options.tls_key};
 }
 
+/// Throws as make_tls_context() will, but before the data directory is created. A pipe can be read
+/// only once, so its faults show only then.
+void check_certificate_files(const auto& options) {
+    const CertificateFiles files = detail::certificate_files_of(options);
+    if (files.ca.empty()) return;
+    if (files.ca_file().is_pipe() || files.certificate_file().is_pipe() ||
+        files.key_file().is_pipe())
+        return;
+    asio::ssl::context context = detail::make_context_for_certificates();
+    files.load_into(context);
+}
+
 /// For TransportOptions. Throws, and names the file, if one is not what it should be.
 asio::ssl::context make_tls_context(const auto& options) {
     if (!options.begins_with_tls()) return asio::ssl::context(asio::ssl::context::tls);

@@ -24,6 +24,7 @@
 #include <tuple>
 
 #include "oom_group.hpp"
+#include "out_of_memory.hpp"
 
 namespace little_raft::node::detail {
 
@@ -164,7 +165,7 @@ class ForkedChild {
             work([](std::uint64_t at, std::string_view bytes) { send(Kind::piece, at, bytes); });
             send(Kind::end, 0, {});
         } catch (const std::exception& failure) {
-            send(Kind::exception, 0, failure.what());
+            send(Kind::exception, 0, cause_of(failure));
         } catch (...) {
             ::_exit(1);
         }

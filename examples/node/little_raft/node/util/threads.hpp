@@ -7,10 +7,14 @@
 
 #include <pthread.h>
 
+#include <cstdio>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <thread>
 #include <utility>
+
+#include "out_of_memory.hpp"
 
 namespace little_raft::node::detail {
 
@@ -48,7 +52,13 @@ std::thread start_thread(const char* name, Work work) {
     return std::thread([name, node = WorksFor::node(), work = std::move(work)]() mutable {
         ::pthread_setname_np(::pthread_self(), name);
         const WorksFor works_for(node);
-        work();
+        try {
+            work();
+        } catch (const std::bad_alloc&) {
+            // Any exception that leaves a thread ends the process. This one hides its cause.
+            std::fprintf(stderr, "little_raft: the thread '%s' is %s\n", name, out_of_memory);
+            std::abort();
+        }
         WorksFor::on_job_end();
     });
 }

@@ -8,6 +8,7 @@
 #include "../../domain/room.hpp"
 #include "../../storage/disk_error.hpp"
 #include "../../util/logger.hpp"
+#include "../../util/out_of_memory.hpp"
 #include "../loop_signals.hpp"
 #include "little_raft.hpp"
 
@@ -33,8 +34,8 @@ class SnapshotFailures {
             log.tell_with_private_detail(
                 Event::warning,
                 "a snapshot failed, so the log will keep growing until one succeeds: {}",
-                failure.what());
-        last_ = failure.what();
+                cause_of(failure));
+        last_ = cause_of(failure);
         lacked_room_ = is_lack_of_room(failure);
         is_new_ = true;
         ++in_a_row_;

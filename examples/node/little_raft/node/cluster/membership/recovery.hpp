@@ -32,20 +32,38 @@ inline void require_distinct_addresses(const Membership& membership) {
                             "; nothing was changed");
 }
 
-/// Whether the file has the signature of gzip, zstd, xz, bzip2, lz4, zip or tar.
-template <class Disk>
-bool is_packed(const std::string& path) {
-    constexpr std::size_t tar_signature_at = 257;
-    constexpr std::string_view tar_signature = "ustar";
-    const typename Disk::File file(path, O_RDONLY);
-    const std::uint64_t size = tar_signature_at + tar_signature.size();
-    std::string head(static_cast<std::size_t>(std::min(file.size(), size)), '\0');
-    read_exactly(file, path, 0, head);
+inline constexpr std::size_t tar_signature_at = 257;
+inline constexpr std::string_view tar_signature = "ustar";
+
+/// Whether a file that begins like this has the signature of gzip, zstd, xz, bzip2, lz4, zip or
+/// tar.
+inline bool is_packed(std::string_view head) {
     for (const char* signature :
          {"\x1f\x8b", "\x28\xb5\x2f\xfd", "\3757zXZ", "BZh", "\x04\x22\x4d\x18", "PK\3\4"})
         if (head.starts_with(signature)) return true;
-    return head.size() == size && head.ends_with(tar_signature) &&
-           !SnapshotHead<Membership>::has_known_format(head);
+    return head.size() > tar_signature_at && head.substr(tar_signature_at) == tar_signature;
+}
+
+/// Names the usual mistakes, for which a good backup would otherwise be called damaged.
+template <class Disk>
+void require_form_of_backup(const std::string& path) {
+    if (!Disk::exists(path)) throw DiskError("there is no file " + path);
+    if (!Disk::is_regular_file(path))
+        throw DiskError(path +
+                        " is a pipe, a device or a directory, but a backup is read more than once, "
+                        "so it must be a regular file");
+    const typename Disk::File file(path, O_RDONLY);
+    if (file.size() == 0) throw DiskError(path + " is empty");
+    const std::uint64_t size = tar_signature_at + tar_signature.size();
+    std::string head(static_cast<std::size_t>(std::min(file.size(), size)), '\0');
+    read_exactly(file, path, 0, head);
+    // The format's number follows, and OpenSnapshot tells one of a later release from damage.
+    if (head.starts_with(snapshot_format.substr(0, snapshot_format.rfind(' ')))) return;
+    if (is_packed(head))
+        throw DiskError(path + " is compressed or an archive: unpack it, and restore the result");
+    throw DiskError(path +
+                    " does not begin like a backup: check that it is the right file, and that it "
+                    "was copied without a conversion, or restore another copy");
 }
 
 /// Checks a backup that is to be restored to this directory.
@@ -54,13 +72,17 @@ auto open_backup(const std::string& file, const std::string& directory, const Lo
     if (has_history<Disk>(directory))
         throw DiskError("there is already data in " + directory +
                         ": restore the backup to an empty directory");
-    if (!Disk::exists(file)) throw DiskError("there is no file " + file);
-    if (is_packed<Disk>(file))
-        throw DiskError(file + " is compressed or an archive: unpack it, and restore the result");
+    const std::string option = "--restore: ";
     try {
+        require_form_of_backup<Disk>(file);
         return open_checked<Membership, Disk>(file, SnapshotCheck::with_checkpoint, log);
     } catch (const DiskError& error) {
-        throw error.with_advice("restore another copy of this backup, or an earlier backup");
+        const char* advice = "restore another copy of this backup, or an earlier backup";
+        DiskError named(option + error.with_advice(advice).what());
+        named.code = error.code;
+        throw named;
+    } catch (const std::filesystem::filesystem_error& error) {
+        throw DiskError::of_code(option + "cannot open " + file, error.code().value());
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "../../storage/incoming_snapshot.hpp"
 #include "../../storage/storage.hpp"
+#include "../../util/out_of_memory.hpp"
 #include "../health/work_report.hpp"
 #include "../loop_signals.hpp"
 #include "streamed_snapshot.hpp"
@@ -152,7 +153,7 @@ class SnapshotReceiver {
     void on_failure(const std::exception& failure) {
         if (!may_pass(failure)) return loop_.fail(failure.what());
         log_.warn("the leader's snapshot cannot be stored, and will be requested again in {} s: {}",
-                  backoff_ / std::chrono::seconds(1), failure.what());
+                  backoff_ / std::chrono::seconds(1), cause_of(failure));
         if (is_lack_of_room(failure) && Disk::now() >= checks_size_until_)
             checks_size_until_ = Disk::now() + size_check_period;
         retry_at_ = Disk::now() + backoff_;

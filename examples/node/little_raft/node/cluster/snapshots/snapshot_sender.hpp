@@ -7,6 +7,7 @@
 #include <deque>
 
 #include "../../storage/storage.hpp"
+#include "../../util/out_of_memory.hpp"
 #include "../loop_signals.hpp"
 #include "streamed_snapshot.hpp"
 
@@ -45,7 +46,7 @@ class SnapshotSender {
                     request(outgoing, at, std::min(block_bytes_, snapshot.size - at));
             return outgoing.take(first, offset - first, bytes_max);
         } catch (const std::exception& failure) {
-            if (std::exchange(logged_, failure.what()) != failure.what())
+            if (std::exchange(logged_, cause_of(failure)) != cause_of(failure))
                 log_.error("the snapshot cannot be sent: {}", logged_);
             if (!may_pass(failure)) storage_.snapshots().mark_unreadable();
             retry_at_ = Disk::now() + retry_after;

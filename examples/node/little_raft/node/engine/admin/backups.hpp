@@ -6,6 +6,7 @@
 #include "../../domain/backup_checksum.hpp"
 #include "../../storage/backup_target.hpp"
 #include "../../util/forked_child.hpp"
+#include "../../util/out_of_memory.hpp"
 #include "../machine.hpp"
 #include "../state/stored_types.hpp"
 
@@ -71,7 +72,7 @@ class BasicBackups {
             if (step_ == Step::writing) maybe_end(now);
         } catch (const std::exception& wrong) {
             if (is_brief_shortage(wrong) || dynamic_cast<const ForkedChild::Lost*>(&wrong))
-                return fail(NodeError::not_done, "not done: " + Why(wrong.what()));
+                return fail(NodeError::not_done, "not done: " + Why(cause_of(wrong)));
             fail(NodeError::refused,
                  is_lack_of_room(wrong) ? explain_lack_of_room(wrong) : Why(wrong.what()));
         } catch (...) {

@@ -87,12 +87,16 @@ inline OperatorPortOptions operator_port_options(const NodeOptions& options,
     const auto log_error = [ask](std::string error) {
         ask({.kind = Call::log_error, .bytes = std::move(error)});
     };
+    OwnHosts own_hosts;
+    own_hosts.add(options.allowed_hosts);
+    own_hosts.add({options.advertise});
     return {
         .directory = has_admin_socket(options) ? options.directory : "",
         .on_admin = on_admin,
         .http = options.http.empty() ? std::nullopt : std::optional(to_http_address(options.http)),
         .on_http = options.on_http,
-        .log_error = log_error};
+        .log_error = log_error,
+        .own_hosts = own_hosts};
 }
 
 }  // namespace little_raft::node::detail

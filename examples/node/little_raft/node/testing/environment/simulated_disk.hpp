@@ -331,6 +331,9 @@ struct SimulatedDisk : SimulatedHost {
     }
 
     static bool exists(const std::string& path) { return volume().find(path) != nullptr; }
+    static bool is_regular_file(const std::string& path) {
+        return exists(path) && !volume().find(path)->is_directory;
+    }
     static std::vector<std::string> list(const std::string& directory) {
         return volume().list(directory);
     }
