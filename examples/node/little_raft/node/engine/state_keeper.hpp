@@ -7,6 +7,7 @@
 #include "../cluster/health/health.hpp"
 #include "../cluster/health/work_report.hpp"
 #include "../cluster/snapshots/snapshot_turns.hpp"
+#include "../util/out_of_memory.hpp"
 #include "calls/time_slice.hpp"
 #include "snapshots/state_digests.hpp"
 
@@ -76,7 +77,7 @@ class StateKeeper {
             try {
                 return state_.runner().next_timer();
             } catch (const std::exception& wrong) {
-                throw std::runtime_error(fmt::format("next_timer() failed: {}", wrong.what()));
+                throw std::runtime_error(fmt::format("next_timer() failed: {}", cause_of(wrong)));
             }
         };
         attempt([&] { executor().look(ask, std::move(take)); });
@@ -98,7 +99,7 @@ class StateKeeper {
         try {
             work();
         } catch (const std::exception& wrong) {
-            error_ = std::string("the state machine cannot continue: ") + wrong.what();
+            error_ = std::string("the state machine cannot continue: ") + cause_of(wrong);
         } catch (...) {
             error_ =
                 "the state machine cannot continue: it threw something that is not a "

@@ -8,6 +8,7 @@
 #include "../../api/command_id.hpp"
 #include "../../api/erased_machine.hpp"
 #include "../../codec/answer_signature.hpp"
+#include "../../util/out_of_memory.hpp"
 #include "apply_times.hpp"
 #include "database.hpp"
 #include "machine_executor.hpp"
@@ -362,9 +363,10 @@ class CommandRunner {
         const char* advice = id.is_upgrade() ? "fix on_node_upgrade, and start the fixed binary; "
                                                "as a last resort, stop all replicas"
                                              : "if it fails on every replica, stop them all";
+        if (is_out_of_memory(wrong)) advice = advice_for_out_of_memory;
         throw std::runtime_error(
             fmt::format("{} failed ({} and run one with --alone --skip {}): {}", id.kind_and_text(),
-                        advice, id.text(), wrong.what()));
+                        advice, id.text(), cause_of(wrong)));
     }
 
     /// Whether the operator has named this step with --skip. Throws if that comes too late.
