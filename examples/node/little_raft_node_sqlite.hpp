@@ -6,8 +6,7 @@
 #define LITTLE_RAFT_NODE_SQLITE_HPP
 
 #include "little_raft/node/adapters/sqlite_opening.hpp"  // IWYU pragma: export
-#include "little_raft/node/adapters/sqlite_reader.hpp"
-#include "little_raft/node/adapters/stored_position.hpp"
+#include "little_raft/node/adapters/sqlite_writes.hpp"
 
 namespace little_raft {
 
@@ -27,22 +26,19 @@ class NodeSqlite {
     /// Keeps the settings until the node opens the database.
     explicit NodeSqlite(NodeSqliteSettings settings) : settings_(std::move(settings)) {}
 
-    /// Calls `change(NodeSqliteConnection&)` in a transaction, and returns its result. Call it at
-    /// most once for each command, timer or migration. An import passes `{}` as the context, as
-    /// often as it needs. After an exception, nothing is written, and the call does not count.
-    /// SQLite's clock shows `context.time` meanwhile, except in an import. RAISE(ROLLBACK) and ON
-    /// CONFLICT ROLLBACK reject the whole call, even if `change` catches the error.
+    /// Calls `change(NodeSqliteConnection&)` in a transaction, and returns its result. An import
+    /// passes `{}` as the context, as often as it needs. After an exception, nothing is written,
+    /// and the call does not count. SQLite's clock shows `context.time` meanwhile, except in an
+    /// import. RAISE(ROLLBACK) and ON CONFLICT ROLLBACK reject the whole call, even if `change`
+    /// catches the error.
+    ///
+    /// From cluster version 7 on, a command, timer or migration may write several times, and the
+    /// transaction lasts until it ends. Once its second write has begun, an exception from a write
+    /// or from `apply` undoes them all.
     template <class Change>
     auto write(const NodeApplyContext& context, Change&& change) {
         const auto command = node_enter_command(context);
-        std::optional<node::detail::SqliteTransaction> transaction;
-        const auto begin_and_change = [&] {
-            transaction.emplace(*connection_, context);
-            return change(*connection_);
-        };
-        const auto commit_at = [&](const std::string& next) { commit(*transaction, next); };
-        return node_command_faults().watch(
-            [&] { return position_.write(context, begin_and_change, commit_at); });
+        return writes_->write(context, [&] { return change(*connection_); });
     }
 
     /// The database, for reads.
@@ -55,16 +51,26 @@ class NodeSqlite {
 
     /// Opens or creates the database.
     void open(const std::filesystem::path& directory) {
-        connection_ = node::detail::open_sqlite(directory, settings_);
-        position_ =
-            node::detail::StoredPosition(db().value("SELECT position FROM raft").value_or(""));
-        wal_pages_max_ = db().value<int>("PRAGMA wal_autocheckpoint").value();
+        if (is_reopening()) return;
+        auto opened =
+            std::make_unique<NodeSqliteConnection>(node::detail::open_sqlite(directory, settings_));
+        writes_ = std::make_unique<node::detail::SqliteWrites>(directory, *opened);
+        connection_ = std::move(opened);
     }
     /// Closes the database.
-    void close() { connection_.reset(); }
-    /// The position that was stored last.
-    std::string position() const { return position_.text(); }
+    void close() {
+        if (is_reopening()) return;
+        writes_.reset();
+        connection_.reset();
+    }
+    /// The position that was stored last in the open database.
+    std::string position() const { return writes_ ? writes_->position() : std::string(); }
 
+    /// Lets the node commit the writes of a command together.
+    node::detail::CommandWrites& node_writes() const {
+        if (!writes_) throw std::logic_error("the node has not opened the database");
+        return *writes_;
+    }
     /// The result lives while a command, timer or migration runs, which may also read outside
     /// write().
     [[nodiscard]] node::detail::SqliteSession::Command node_enter_command(
@@ -79,7 +85,7 @@ class NodeSqlite {
     void node_store_position(const NodeApplyContext& context) {
         session().notice_raw_failure();
         node_command_faults().rethrow_host_error();
-        if (position_.text() != context.position()) write(context, [](NodeSqliteConnection&) {});
+        if (writes_->position() != context.position()) write(context, [](NodeSqliteConnection&) {});
     }
 
     /// Returns a function that copies the whole database, as it is now. Only that function creates
@@ -103,32 +109,20 @@ class NodeSqlite {
     }
 
  private:
-    node::detail::SqliteSession& session() const { return *db().session_; }
-
-    void commit(node::detail::SqliteTransaction& transaction, const std::string& next_position) {
-        node_command_faults().rethrow_host_error();
-        if (connection_->run("UPDATE raft SET position = ?", Blob{next_position}) != 1)
-            throw std::logic_error("write() must not change the table raft");
-        // A reader keeps SQLite from emptying the WAL. Each commit would try that again, at a cost
-        // that grows with the WAL.
-        std::erase_if(readers_, [](const auto& reader) { return reader.expired(); });
-        sqlite3_wal_autocheckpoint(db().own_handle(), readers_.empty() ? wal_pages_max_ : 0);
-        transaction.commit();
-    }
+    node::detail::SqliteSession& session() const { return node::detail::session_of(db()); }
+    bool is_reopening() const { return writes_ && writes_->is_reopening(); }
 
     std::shared_ptr<const node::detail::SqliteReader> begin_reading(
         const std::function<void(NodeSqliteConnection&)>& configure = {}) const {
         auto reader = std::make_shared<const node::detail::SqliteReader>(
-            sqlite3_db_filename(db().own_handle(), "main"), configure);
-        readers_.push_back(reader);
+            sqlite3_db_filename(session().connection(), "main"), configure);
+        writes_->add_reader(reader);
         return reader;
     }
 
     NodeSqliteSettings settings_;
-    std::optional<NodeSqliteConnection> connection_;
-    node::detail::StoredPosition position_;
-    int wal_pages_max_ = 0;
-    mutable std::vector<std::weak_ptr<const node::detail::SqliteReader>> readers_;
+    std::unique_ptr<NodeSqliteConnection> connection_;
+    std::unique_ptr<node::detail::SqliteWrites> writes_;
 };
 
 }  // namespace little_raft

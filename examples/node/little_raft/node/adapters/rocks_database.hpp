@@ -12,7 +12,7 @@
 #include "../api/machine_types.hpp"
 #include "../storage/disk_error.hpp"
 #include "compaction_gate.hpp"
-#include "rocks_batch_check.hpp"
+#include "rocks_family.hpp"
 #include "rocks_flush_room.hpp"
 #include "rocks_options.hpp"
 #include "rocks_wal.hpp"
@@ -72,7 +72,8 @@ class RocksDatabase {
                 "NodeRocksDbSettings::position_key does not match where the existing database "
                 "stores its position");
         for (const rocksdb::ColumnFamilyDescriptor& wanted : missing) create_if_missing(wanted);
-        for (const auto& named : families()) batch_check_.add_family(db(), named.second.get());
+        for (const auto& named : families())
+            families_by_id_.try_emplace(named.second->GetID(), db(), named.second.get());
         position_family_ = family(uses_own_family ? own_family : rocksdb::kDefaultColumnFamilyName);
         position_key_ = uses_own_family ? "position" : settings.position_key;
         reserve_.refill(db());
@@ -80,9 +81,20 @@ class RocksDatabase {
 
     RocksDatabase(const RocksDatabase&) = delete;
 
-    /// Throws CommandError if every replica would fail to write the batch.
-    void require_valid(const rocksdb::WriteBatch& batch, std::uint64_t cluster_version) const {
-        batch_check_.require_valid(batch, cluster_version);
+    std::optional<std::string> get(Family* from, std::string_view key) const {
+        std::optional<std::string> value(std::in_place);
+        const rocksdb::Status status = db().Get({}, from, key, &*value);
+        if (status.IsNotFound())
+            value.reset();
+        else
+            require_ok(status);
+        return value;
+    }
+
+    std::unique_ptr<rocksdb::Iterator> iterate(Family* from,
+                                               rocksdb::ReadOptions options = {}) const {
+        options.total_order_seek = true;
+        return std::unique_ptr<rocksdb::Iterator>(db().NewIterator(options, from));
     }
 
     /// Writes the batch together with the position, unless that is empty.
@@ -119,6 +131,7 @@ class RocksDatabase {
 
     rocksdb::DB& db() const { return *instance_.db; }
     const RocksInstance::Families& families() const { return instance_.families; }
+    const RocksFamilies& families_by_id() const { return families_by_id_; }
     Family* family(const std::string& name) const {
         const auto found = families().find(name);
         if (found == families().end())
@@ -127,6 +140,7 @@ class RocksDatabase {
         return found->second.get();
     }
     Family* position_family() const { return position_family_; }
+    bool has_position(const Family* other) const { return other->GetID() == position_family_->GetID(); }
     const std::string& position_key() const { return position_key_; }
 
  private:
@@ -222,7 +236,7 @@ class RocksDatabase {
     rocksdb::SequenceNumber opened_at_ = 0;
     WalReserve reserve_;  // It must be destroyed after the database, and the gate before.
     RocksInstance instance_;
-    RocksBatchCheck batch_check_;
+    RocksFamilies families_by_id_;
     Family* position_family_ = nullptr;
     std::string position_key_;
     CompactionGate gate_;

@@ -53,6 +53,8 @@ inline rocksdb::Options default_rocks_options() {
     options.allow_fallocate = false;
     // Commands wait while a checkpoint flushes this buffer.
     options.write_buffer_size = 16 << 20;
+    // Each Merge reads its key, which would otherwise get slower with each operand in the buffer.
+    options.max_successive_merges = 16;
     // A replica must be able to restart on a disk that has no room for a flush.
     options.avoid_flush_during_recovery = true;
     // RocksDB 7.8 aborts if it cannot write to its file LOG, so it logs only while it opens.

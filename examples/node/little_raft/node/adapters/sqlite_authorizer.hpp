@@ -15,6 +15,12 @@ inline bool enforces_foreign_keys(sqlite3* connection) {
     return is_on != 0;
 }
 
+/// Unlike the pragma, this also works inside a transaction.
+inline void enforce_foreign_keys(sqlite3* connection, bool is_on) {
+    sqlite3_db_config(connection, SQLITE_DBCONFIG_ENABLE_FKEY, int{is_on},
+                      static_cast<int*>(nullptr));
+}
+
 /// Refuses harmful pragmas, and keeps the cache of statements valid.
 class SqliteAuthorizer {
  public:
@@ -29,6 +35,8 @@ class SqliteAuthorizer {
 
     bool refuses_page_limit = true;
     bool has_seen_pragma = true;  ///< It becomes true at each pragma that has a value.
+    /// A write has returned, but its transaction stays open until the command ends.
+    bool is_between_writes = false;
 
     void on_committed() { may_defer_keys_ = false; }
 
@@ -41,7 +49,7 @@ class SqliteAuthorizer {
     /// use of a statement. SQLite compiles PRAGMA defer_foreign_keys into statements, and does not
     /// prepare them again when the end of the transaction turns it off.
     bool may_cache() const { return has_authorized_ && !may_defer_keys_; }
-    void throw_if_pragma_was_refused() const {
+    void throw_if_refused() const {
         if (refusal_) throw std::logic_error(refusal_);
     }
 
@@ -51,10 +59,12 @@ class SqliteAuthorizer {
         SqliteAuthorizer& self = *static_cast<SqliteAuthorizer*>(authorizer);
         self.has_authorized_ = true;
         if (may_change_schema(action)) self.cache_.invalidate();
-        if (action != SQLITE_PRAGMA || !value) return SQLITE_OK;
-        self.has_seen_pragma = true;
-        if (sqlite3_stricmp(name, "defer_foreign_keys") == 0) self.may_defer_keys_ = true;
-        const char* refusal = self.refusal_of_pragma(name, value);
+        const char* refusal = nullptr;
+        if (action == SQLITE_PRAGMA && value) refusal = self.on_pragma(name, value);
+        // Safety: that could undo the position, and keep a part of the write.
+        if (action == SQLITE_SAVEPOINT && self.is_between_writes &&
+            sqlite3_stricmp(name, "ROLLBACK") == 0)
+            refusal = change_outside_write;
         if (refusal) self.refusal_ = refusal;
         return refusal ? SQLITE_DENY : SQLITE_OK;
     }
@@ -67,16 +77,23 @@ class SqliteAuthorizer {
         return true;
     }
 
-    const char* refusal_of_pragma(const char* name, const char* value) const {
+    /// Returns the reason for refusing it, or null.
+    const char* on_pragma(const char* name, const char* value) {
+        has_seen_pragma = true;
+        if (sqlite3_stricmp(name, "defer_foreign_keys") == 0) may_defer_keys_ = true;
         if (refuses_page_limit && sqlite3_stricmp(name, "max_page_count") == 0)
             return page_limit_refusal;
+        if (sqlite3_stricmp(name, "foreign_keys") != 0 ||
+            sqlite3_get_autocommit(connection_) != 0 ||
+            means_on(value) == enforces_foreign_keys(connection_))
+            return nullptr;
         // If SQLite ignored the pragma of a table rebuild, DROP TABLE would delete all child rows.
-        if (sqlite3_stricmp(name, "foreign_keys") == 0 &&
-            sqlite3_get_autocommit(connection_) == 0 &&
-            means_on(value) != enforces_foreign_keys(connection_))
+        if (!is_between_writes)
             return "PRAGMA foreign_keys cannot change the setting inside a transaction, where "
                    "SQLite would ignore it; set it in NodeSqliteSettings::configure, or before "
                    "write()";
+        // No violation is pending between writes, so the setting can change after all.
+        enforce_foreign_keys(connection_, means_on(value));
         return nullptr;
     }
 

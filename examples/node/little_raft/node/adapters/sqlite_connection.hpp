@@ -10,9 +10,12 @@
 
 namespace little_raft {
 
+class NodeSqliteConnection;
+
 namespace node::detail {
-class SqliteTransaction;
-}
+/// Only for the connection of a NodeSqlite.
+inline SqliteSession& session_of(const NodeSqliteConnection& db);
+}  // namespace node::detail
 
 /// A connection to SQLite, for one thread at a time. Every error is an exception. Parameters and
 /// columns are numbers, enums or strings, or a std::optional of those for NULL. An unsigned 64-bit
@@ -90,8 +93,7 @@ class NodeSqliteConnection {
     }
 
  private:
-    friend class NodeSqlite;
-    friend class node::detail::SqliteTransaction;
+    friend node::detail::SqliteSession& node::detail::session_of(const NodeSqliteConnection& db);
     using Statement = node::detail::SqliteStatement;
 
     /// Another connection may hold a lock briefly while it opens or closes.
@@ -121,6 +123,10 @@ class NodeSqliteConnection {
     std::shared_ptr<sqlite3> connection_;  // Only the session shares it.
     std::unique_ptr<node::detail::SqliteSession> session_;
 };
+
+inline node::detail::SqliteSession& node::detail::session_of(const NodeSqliteConnection& db) {
+    return *db.session_;
+}
 
 }  // namespace little_raft
 

@@ -24,6 +24,9 @@ struct NodeSqliteConstraint : node::detail::CommandError {
 
 namespace node::detail {
 
+inline constexpr const char* change_outside_write =
+    "the database may change only within the transaction of write()";
+
 inline int primary_code(int code) { return code & 0xff; }
 
 /// ALTER TABLE reads the whole schema, and reports any failure to do so as an SQLITE_ERROR.
@@ -72,7 +75,7 @@ inline bool is_local_failure(sqlite3* connection, int code) {
 inline void require_ok(sqlite3* connection, int code) {
     if (is_success(code)) return;
     if (sqlite3_extended_errcode(connection) == SQLITE_CONSTRAINT_COMMITHOOK)
-        throw std::logic_error("the database may change only within the transaction of write()");
+        throw std::logic_error(change_outside_write);
     if (primary_code(code) == SQLITE_CONSTRAINT) throw NodeSqliteConstraint(last_error(connection));
     throw std::runtime_error(last_error(connection));
 }

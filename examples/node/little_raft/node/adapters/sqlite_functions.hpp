@@ -3,26 +3,32 @@
 #define LITTLE_RAFT_NODE_SQLITE_FUNCTIONS_HPP
 
 #include <algorithm>
-#include <ctime>
-#include <mutex>
 #include <utility>
 
 #include "sqlite_errors.hpp"
+#include "sqlite_time_zone.hpp"
 
 namespace little_raft::node::detail {
 
-/// While it lives, this thread gets no random numbers and no time zone from SQL, and the counts of
-/// changes begin at 0. Otherwise these functions behave like SQLite's own.
+/// While it lives, this thread gets no random numbers and no time zone from the connection, and the
+/// counts of changes begin at 0. Otherwise these functions behave like SQLite's own.
 class DeterministicSql {
  public:
     explicit DeterministicSql(sqlite3* connection)
-        : changes_before_(sqlite3_total_changes64(connection)),
+        : time_zone_(connection),
+          changes_before_(sqlite3_total_changes64(connection)),
           outer_(std::exchange(current_, this)) {}
     DeterministicSql(const DeterministicSql&) = delete;
     ~DeterministicSql() { current_ = outer_; }
 
     /// Returns why a function has failed since the last call, or null.
-    const char* take_refusal() { return std::exchange(refusal_, nullptr); }
+    const char* take_refusal() {
+        if (time_zone_.take())
+            refusal_ =
+                "'localtime' and 'utc' depend on the host's time zone, so only reads and imports "
+                "may use them; store times in UTC, which is what 'now' returns";
+        return std::exchange(refusal_, nullptr);
+    }
 
     /// Replaces the connection's built-in functions.
     static void install(sqlite3* connection) {
@@ -35,40 +41,9 @@ class DeterministicSql {
         replace("randomblob", 1, randomblob);
         replace("changes", 0, changes);
         replace("total_changes", 0, total_changes);
-        intercept_time_zone(connection);
     }
 
  private:
-    /// Only SQLite's test interface offers this, so each start checks that it works. Replacing the
-    /// date functions instead would lose SQLite's refusal of 'now' in an index, which keeps a
-    /// client's value from corrupting that index.
-    static void intercept_time_zone(sqlite3* connection) {
-        static std::once_flag once;
-        std::call_once(once, [] {
-            constexpr int use_callback = 2;
-            sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, use_callback, local_time);
-        });
-        DeterministicSql probe(connection);
-        const int code = sqlite3_exec(connection, "SELECT date(2451545, 'localtime')", nullptr,
-                                      nullptr, nullptr);
-        if (is_local_failure(connection, code)) require_ok(connection, code);
-        if (!probe.take_refusal())
-            throw UnsafeDatabaseSettings(
-                "NodeSqlite requires SQLite 3.38 or later, built without SQLITE_UNTESTABLE and "
-                "SQLITE_OMIT_LOCALTIME");
-    }
-
-    /// Returns 0 on success.
-    static int local_time(const void* time, void* fields) {
-        if (!current_)
-            return !localtime_r(static_cast<const std::time_t*>(time),
-                                static_cast<std::tm*>(fields));
-        current_->refusal_ =
-            "'localtime' and 'utc' depend on the host's time zone, so only reads and imports may "
-            "use them; store times in UTC, which is what 'now' returns";
-        return 1;
-    }
-
     static bool refuses_random(sqlite3_context* call) {
         if (!current_) return false;
         current_->refusal_ =
@@ -111,6 +86,7 @@ class DeterministicSql {
     }
 
     static inline thread_local DeterministicSql* current_ = nullptr;
+    SqliteTimeZoneHook::Refusal time_zone_;
     sqlite3_int64 changes_before_;
     DeterministicSql* outer_;
     const char* refusal_ = nullptr;

@@ -85,7 +85,8 @@ inline void create_tables_if_new(NodeSqliteConnection& db, const std::string& sc
         "cannot determine the position of the existing database: NodeSqlite expects it in the only "
         "row of the table raft (id, position)";
     // Each replica creates its own database, so the schema must be as deterministic as a command.
-    SqliteTransaction transaction(db, {.number = 1});
+    const SqliteSession::Command command(session_of(db), {.number = 1});
+    SqliteTransaction transaction(db);
     if (!db.value("SELECT name FROM sqlite_master WHERE name = 'raft'")) {
         // A program without the adapter may have been killed after creating some empty tables.
         if (has_rows(db)) throw std::runtime_error(unknown_position);

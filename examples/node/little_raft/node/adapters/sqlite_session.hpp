@@ -57,9 +57,15 @@ class SqliteSession {
     explicit SqliteSession(std::shared_ptr<sqlite3> connection)
         : connection_(std::move(connection)) {
         DeterministicSql::install(connection_.get());
+        // SQLite's test interface is not stable, so each start checks that it works.
+        if (!time_zone_.works())
+            throw UnsafeDatabaseSettings(
+                "NodeSqlite requires SQLite 3.38 or later, built without SQLITE_UNTESTABLE and "
+                "SQLITE_OMIT_LOCALTIME, and no other code may use SQLITE_TESTCTRL_LOCALTIME_FAULT");
     }
     SqliteSession(const SqliteSession&) = delete;
 
+    sqlite3* connection() const { return connection_.get(); }
     SqliteStatementCache& cache() { return cache_; }
     SqliteAuthorizer& authorizer() { return authorizer_; }
     CommandFaults& faults() { return faults_; }
@@ -77,6 +83,22 @@ class SqliteSession {
         if (!is_in_transaction_ || !is_strict()) return;
         rowids_.check();
         if (is_between_statements) rowids_.forget_cleared_tables();
+    }
+
+    /// Outside a transaction, the commit hook does this.
+    void refuse_change_between_writes(sqlite3_stmt* statement) const {
+        if (authorizer_.is_between_writes && sqlite3_stmt_readonly(statement) == 0)
+            throw std::logic_error(std::string(change_outside_write) +
+                                   ", and VACUUM or a checkpoint must come before the first write");
+    }
+
+    /// Safety: without the hook, the command may have used this host's time zone.
+    void require_time_zone_hook() const {
+        if (is_strict() && !time_zone_.works())
+            throw SqliteHookFault(
+                "other code in this process has replaced the callback that NodeSqlite sets with "
+                "SQLITE_TESTCTRL_LOCALTIME_FAULT; if that is a library with NodeSqlite 0.8.0, "
+                "rebuild it with this release");
     }
 
     /// Called after each step of the adapter's statements, whose errors it judges by itself.
@@ -158,13 +180,13 @@ class SqliteSession {
     /// would turn them on, so every replica must.
     void end_command() {
         notice_raw_failure();
-        sqlite3_db_config(connection_.get(), SQLITE_DBCONFIG_ENABLE_FKEY,
-                          int{command_->had_foreign_keys}, static_cast<int*>(nullptr));
+        enforce_foreign_keys(connection_.get(), command_->had_foreign_keys);
         authorizer_.refuses_page_limit = true;
         command_.reset();
     }
 
     std::shared_ptr<sqlite3> connection_;
+    SqliteTimeZoneHook time_zone_;
     CommandFaults faults_;
     SqliteStatementCache cache_;
     SqliteAuthorizer authorizer_{connection_.get(), cache_};

@@ -60,6 +60,7 @@ class SqliteStatement {
     /// Returns false after the last row.
     bool next_row() {
         if (session_) session_->require_sound_transaction();
+        if (session_) session_->refuse_change_between_writes(handle());
         if (session_) session_->take_refusal();  // A call through handle() may have left one.
         const int code = sqlite3_step(handle());
         if (session_) session_->on_step();
@@ -117,7 +118,7 @@ class SqliteStatement {
         if (session_) session_->authorizer().begin_preparing();
         sqlite3_stmt* prepared = nullptr;
         const int code = sqlite3_prepare_v2(connection_, sql, -1, &prepared, &sql);
-        if (session_) session_->authorizer().throw_if_pragma_was_refused();
+        if (session_) session_->authorizer().throw_if_refused();
         if (!is_success(code)) fail(code, last_error(connection_));
         return PreparedStatement(prepared);
     }

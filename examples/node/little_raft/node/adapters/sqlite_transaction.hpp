@@ -9,25 +9,23 @@ namespace little_raft::node::detail {
 /// Rolls back unless it is committed. After it, the connection refuses all other commits.
 class SqliteTransaction {
  public:
-    SqliteTransaction(NodeSqliteConnection& db, const NodeApplyContext& context)
-        : db_(db), command_(*db.session_, context) {
+    explicit SqliteTransaction(NodeSqliteConnection& db) : db_(db), session_(session_of(db)) {
         // Safety: a read or a failed rollback may have left it open, on this replica alone.
-        if (sqlite3_get_autocommit(db_.own_handle()) == 0)
+        if (sqlite3_get_autocommit(session_.connection()) == 0)
             throw ReplicaFault("a transaction is open outside write(), which alone may begin one");
-        open_.reset(db_.own_handle());
+        open_.reset(session_.connection());
         db_.run("BEGIN");
-        statements_.emplace(*db_.session_);
-        // A restart forgets the last insertion, so every replica must forget it.
-        sqlite3_set_last_insert_rowid(db_.own_handle(), 0);
+        statements_.emplace(session_);
     }
 
     void commit() {
-        db_.session_->faults().rethrow_host_error();
+        session_.faults().rethrow_host_error();
+        session_.require_time_zone_hook();
         // The result of COMMIT tells all. If only its automatic checkpoint fails, nothing is lost.
         const SqliteFileWatch suspended(nullptr);
-        sqlite3_commit_hook(db_.own_handle(), nullptr, nullptr);
+        sqlite3_commit_hook(session_.connection(), nullptr, nullptr);
         db_.run("COMMIT");
-        db_.session_->authorizer().on_committed();
+        session_.authorizer().on_committed();
     }
 
  private:
@@ -39,7 +37,7 @@ class SqliteTransaction {
     }
 
     NodeSqliteConnection& db_;
-    SqliteSession::Command command_;
+    SqliteSession& session_;
     std::unique_ptr<sqlite3, void (*)(sqlite3*)> open_{nullptr, end};
     std::optional<SqliteSession::Transaction> statements_;
 };

@@ -44,7 +44,8 @@ constexpr auto check_adapter_members() {
             "restart resets it, so keep all state in the database. If every member is only "
             "configuration or a cache, declare static constexpr bool node_members_are_local = "
             "true. A cache must not change any result, so update it only after write() has "
-            "returned, and clear it in your own close() before you call the adapter's");
+            "returned, and clear it in your own close() before you call the adapter's. The node "
+            "also calls your close() and open() after it has undone a command's writes");
 }
 
 }  // namespace little_raft::node::detail

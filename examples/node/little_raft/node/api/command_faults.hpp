@@ -40,6 +40,7 @@ class CommandFaults {
 
     /// The user's code has got the database's own handle, whose errors the adapter does not see.
     void on_raw_handle() { has_used_raw_handle_ = true; }
+    bool has_used_raw_handle() const { return has_used_raw_handle_; }
 
     /// The first error within a Scope is kept. Any other error concerns only a read or an import.
     void on_host_error(const std::exception_ptr& error) {
@@ -62,6 +63,17 @@ class CommandFaults {
             on_host_error(std::current_exception());
             throw;
         } catch (const ReplicaFault&) {
+            on_host_error(std::current_exception());
+            throw;
+        }
+    }
+
+    /// Calls `work`. If that throws during a command, the replica stops, even if `apply` catches
+    /// it.
+    void blame_host_for(const auto& work) {
+        try {
+            work();
+        } catch (...) {
             on_host_error(std::current_exception());
             throw;
         }

@@ -80,7 +80,8 @@ struct NodeStateOnDisk {};
 using NodeOnProgress = std::function<void(std::uint64_t bytes)>;
 
 /// What `checkpoint` may return. The function writes the state as it was when `checkpoint` was
-/// called. It runs once, in a worker thread, while commands go on. It is destroyed before `close`.
+/// called. It runs once, in a worker thread, while commands go on. It is destroyed before `close`,
+/// except when the node only has a machine on an adapter drop its caches after an undone command.
 using NodeCheckpointWork = std::function<void(const NodeOnProgress&)>;
 
 /// What `node_digest` may return, under the rules of a NodeCheckpointWork.
