@@ -19,7 +19,8 @@ endfunction()
 
 if(TARGET little_raft_rocks_store)
     little_raft_add_store_tests(rocks_store little_raft::node_rocksdb)
-    target_sources(rocks_store_check PRIVATE rocks_store_commands.cpp rocks_store_host_errors.cpp rocks_store_wal.cpp)
+    target_sources(rocks_store_check PRIVATE rocks_store_commands.cpp rocks_store_host_errors.cpp rocks_store_wal.cpp
+                   rocks_store_writes.cpp)
     # Its disk replaces functions that sanitizers replace too.
     add_executable(rocks_power rocks_power.cpp "${PROJECT_SOURCE_DIR}/tests/support/broken_disk.cpp")
     target_link_libraries(rocks_power PRIVATE little_raft::node_rocksdb little_raft_test_main ${CMAKE_DL_LIBS})
@@ -44,7 +45,16 @@ if(TARGET little_raft_rocks_store)
 endif()
 if(TARGET little_raft_sqlite_store)
     little_raft_add_store_tests(sqlite_store little_raft::node_sqlite little_raft_test_paths)
-    target_sources(sqlite_store_check PRIVATE sqlite_store_refusals.cpp sqlite_store_faults.cpp)
+    target_sources(sqlite_store_check PRIVATE sqlite_store_refusals.cpp sqlite_store_faults.cpp sqlite_store_time_zone.cpp
+                   sqlite_store_writes.cpp)
+    # GCC's unique symbols would keep the library from being unloaded.
+    add_library(sqlite_plugin MODULE sqlite_plugin.cpp)
+    target_link_libraries(sqlite_plugin PRIVATE little_raft::node_sqlite little_raft_test_settings)
+    target_compile_options(sqlite_plugin PRIVATE $<$<CXX_COMPILER_ID:GNU>:-fno-gnu-unique>)
+    set_target_properties(sqlite_plugin PROPERTIES CXX_VISIBILITY_PRESET hidden PREFIX ""
+                          LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}")
+    add_dependencies(sqlite_store_check sqlite_plugin)
+    target_link_libraries(sqlite_store_check PRIVATE ${CMAKE_DL_LIBS})
     target_link_libraries(little_raft_sqlite_store_v2 PRIVATE little_raft_test_settings)
     little_raft_add_test(sqlite_store.upgrade sqlite_store sqlite_upgrade.py WAITS
                          DEPENDS little_raft_sqlite_store little_raft_sqlite_store_v2

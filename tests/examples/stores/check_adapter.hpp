@@ -26,7 +26,8 @@ struct Opened : Scratch, Machine {
     const bool is_open = (this->open(path), true);
 };
 
-/// It has no answers, and some of its commands, timers and migrations write nothing.
+/// It has no answers, and some of its commands, timers and migrations write nothing. Others write
+/// several times, with reads between the writes.
 template <class Table>
 struct Journal : Table {
     static constexpr std::uint64_t node_version = 3;
@@ -34,15 +35,17 @@ struct Journal : Table {
 
     std::string text() const { return this->find("text"); }
     void apply(const Command& more, const NodeApplyContext& context) {
-        if (!more.empty()) this->put(context, "text", text() + more);
+        for (const char letter : more) this->put(context, "text", text() + letter);
     }
     std::optional<std::chrono::system_clock::time_point> next_timer() const {
         if (!text().ends_with('!')) return std::nullopt;
         return std::chrono::system_clock::time_point();
     }
-    void on_timer(const NodeApplyContext& context) { apply(text().size() % 2 ? "t" : "", context); }
+    void on_timer(const NodeApplyContext& context) { apply(text().size() % 2 ? "tt" : "", context); }
     void on_node_upgrade(const NodeApplyContext& context) {
-        if (context.version == 3) this->put(context, "migrated", this->find("migrated") + "once");
+        if (context.version != 3) return;
+        for (const char* part : {"on", "ce"})
+            this->put(context, "migrated", this->find("migrated") + part);
     }
 };
 
@@ -86,7 +89,7 @@ void check_rules_of_write() {
     table.put({}, "position", "2");
     CHECK(table.position() == "");
     const auto nests = [&](auto&) { table.put(command_number(1), "a", "nested"); };
-    CHECK_THROWS_WITH(table.write(command_number(1), nests), doctest::Contains("twice"));
+    CHECK_THROWS_WITH(table.write(command_number(1), nests), doctest::Contains("inside"));
     table.put(command_number(1), "a", "3");
     CHECK_THROWS_WITH(table.put(command_number(1), "a", "4"), doctest::Contains("twice"));
     CHECK_THROWS_WITH(table.put({}, "a", "5"), doctest::Contains("only for imports"));

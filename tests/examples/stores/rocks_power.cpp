@@ -21,7 +21,7 @@ void require(bool holds, const std::string& what) {
 }
 
 /// Command N counts in one column family, and stores the key N in another. So a command that is
-/// lost or repeated in either family shows.
+/// lost or repeated in either family shows, and so does one of which only the first write stays.
 struct Ledger : NodeRocksDb {
     explicit Ledger(NodeRocksDbSettings settings) : NodeRocksDb(with_family(std::move(settings))) {}
     static NodeRocksDbSettings with_family(NodeRocksDbSettings settings) {
@@ -36,10 +36,13 @@ struct Ledger : NodeRocksDb {
 
     void apply_next(std::size_t bytes) {
         const std::uint64_t number = applied() + 1;
-        write({.number = number, .cluster = "ab"}, [&](rocksdb::WriteBatch& batch) {
-            batch.Put("count", std::to_string(count() + 1));
-            batch.Put(family("entries"), std::to_string(number), std::string(bytes, 'x'));
-        });
+        const NodeApplyContext context{.number = number, .cluster = "ab"};
+        node::detail::CommandWrites::Group group(node_writes(), context);
+        write(context, [&](auto& batch) { batch.Put("count", std::to_string(count() + 1)); });
+        const std::string key = std::to_string(count());
+        write(context,
+              [&](auto& batch) { batch.Put(family("entries"), key, std::string(bytes, 'x')); });
+        require(!group.commit(/*has_thrown=*/false), "the command was undone");
     }
 
     void require_state_of_position() const {

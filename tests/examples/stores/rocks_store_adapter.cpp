@@ -1,7 +1,7 @@
 // NodeRocksDb, as its users see it.
 #include <future>
 
-#include "check_adapter.hpp"
+#include "check_writes.hpp"
 #include "little_raft_node_rocksdb.hpp"
 
 using namespace little_raft;
@@ -23,7 +23,10 @@ struct KeyedTable : Table {
 
 }  // namespace
 
-TEST_CASE_TEMPLATE("each position gets one write", T, Table, KeyedTable) {
+TEST_CASE_TEMPLATE("a command may write several times", T, Table, KeyedTable) {
+    check_several_writes<T>();
+}
+TEST_CASE_TEMPLATE("outside a node, each position gets one write", T, Table, KeyedTable) {
     check_rules_of_write<T>();
 }
 TEST_CASE_TEMPLATE("the digest depends on the data alone", T, Table, KeyedTable) {

@@ -22,12 +22,24 @@ struct Operation {
     std::string family, key, value;
 };
 
+using Write = std::vector<Operation>;
+
 struct Script {
-    std::vector<Operation> operations;
+    std::vector<Write> writes;
     enum Style { plain, catches, throws_after_write } style = plain;
+    bool reads = false;  ///< After each write, it reads everything, and returns a summary.
 };
 
 using Contents = std::map<std::pair<std::string, std::string>, std::string>;
+
+const std::vector<std::string> texts{
+    "",         std::string(1, '\0'),    "a",    "b",
+    "7",        "99999999999999999999",  "\xff", "\xff\xff",
+    "position", std::string(70'000, 'k')};
+
+std::string summarize(const Contents& contents) {
+    return " " + std::to_string(std::hash<std::string>()(node::to_bytes(contents)));
+}
 
 struct Interpreter : NodeRocksDb {
     using Command = Script;
@@ -40,16 +52,21 @@ struct Interpreter : NodeRocksDb {
     }
 
     std::string apply(const Script& script, const NodeApplyContext& context) {
-        try {
-            write(context, [&](rocksdb::WriteBatch& batch) {
-                for (const Operation& operation : script.operations) add(operation, batch);
-            });
-        } catch (const std::exception&) {
-            if (script.style != Script::catches) throw;
-            return "caught";
+        std::string seen;
+        for (const Write& operations : script.writes) {
+            try {
+                write(context, [&](rocksdb::WriteBatch& batch) {
+                    for (const Operation& operation : operations) add(operation, batch);
+                });
+            } catch (const std::exception&) {
+                if (script.style != Script::catches) throw;
+                seen += " caught";
+                continue;
+            }
+            if (script.reads) seen += summarize(contents()) + summarize(look_up_all_texts());
         }
         if (script.style == Script::throws_after_write) throw std::runtime_error("too late");
-        return "done";
+        return seen;
     }
     void add(const Operation& operation, rocksdb::WriteBatch& batch) const {
         const auto& [kind, name, key, value] = operation;
@@ -77,22 +94,30 @@ struct Interpreter : NodeRocksDb {
         }
         return all;
     }
+    Contents look_up_all_texts() const {
+        Contents all;
+        for (const char* name : {"default", "merged", "reversed"})
+            for (const std::string& key : texts)
+                if (const auto value = get(key, family(name))) all[{name, key}] = *value;
+        return all;
+    }
 };
 
-std::string draw_text(Random& random) {
-    static const std::vector<std::string> texts{
-        "",         std::string(1, '\0'),    "a",    "b",
-        "7",        "99999999999999999999",  "\xff", "\xff\xff",
-        "position", std::string(70'000, 'k')};
-    return random.pick(texts);
+Write draw_write(Random& random) {
+    Write operations;
+    for (std::uint64_t count = random.below(4); count > 0; --count)
+        operations.push_back({static_cast<Operation::Kind>(random.below(6)),
+                              family_names[random.index(random.one_in(5) ? 4 : 3)],
+                              random.pick(texts), random.pick(texts)});
+    return operations;
 }
 
 Script draw_script(Random& random) {
-    Script script{.operations = {}, .style = static_cast<Script::Style>(random.below(3))};
-    for (std::uint64_t count = random.below(4); count > 0; --count)
-        script.operations.push_back({static_cast<Operation::Kind>(random.below(6)),
-                                     family_names[random.index(random.one_in(5) ? 4 : 3)],
-                                     draw_text(random), draw_text(random)});
+    Script script{.writes = {},
+                  .style = static_cast<Script::Style>(random.below(3)),
+                  .reads = random.one_in(2)};
+    for (std::uint64_t count = 1 + random.below(3); count > 0; --count)
+        script.writes.push_back(draw_write(random));
     return script;
 }
 
@@ -129,13 +154,30 @@ bool predict(const Operation& operation, Contents& model) {
     return false;
 }
 
+bool predict(const Write& operations, Contents& model) {
+    Contents changed = model;
+    for (const Operation& operation : operations)
+        if (!predict(operation, changed)) return false;
+    model = std::move(changed);
+    return true;
+}
+
 std::string predict(const Script& script, Contents& model) {
     Contents changed = model;
-    for (const Operation& operation : script.operations)
-        if (!predict(operation, changed))
-            return script.style == Script::catches ? "caught" : "threw";
-    model = std::move(changed);
-    return script.style == Script::throws_after_write ? "threw" : "done";
+    std::string seen;
+    int written = 0;
+    for (const Write& operations : script.writes) {
+        if (predict(operations, changed)) {
+            ++written;
+            if (script.reads) seen += summarize(changed) + summarize(changed);
+        } else {
+            if (written > 0 || script.style != Script::catches) return "threw";
+            seen += " caught";
+        }
+    }
+    const bool throws = script.style == Script::throws_after_write;
+    if (!throws || written == 1) model = std::move(changed);
+    return throws ? "threw" : seen;
 }
 
 std::string outcome_of(Node<Interpreter>& replica, const Script& script) {
@@ -173,6 +215,24 @@ TEST_CASE("no command stops a replica on RocksDB, or makes it diverge") {
             REQUIRE((cluster[index].read(&Interpreter::contents).get() == model));
     }
     CHECK(cluster[0].verify().get().all_agree());
+}
+
+TEST_CASE("reads see the writes of a long command, whose ranges overlap") {
+    const std::uint64_t seed = first_seed();
+    CAPTURE(seed);
+    Random random(seed);
+    Opened<Interpreter> machine;
+    const node::detail::Service service = node::detail::service_of(machine);
+    Contents model;
+    for (std::uint64_t number = 1; number <= 30; ++number) {
+        Script script{.writes = {}, .reads = true};
+        for (Contents ahead = model; script.writes.size() < 30;)
+            if (const Write next = draw_write(random); predict(next, ahead))
+                script.writes.push_back(next);
+        const auto answer = service.apply_in_context(node::to_bytes(script), command_number(number));
+        REQUIRE(answer.bytes == node::to_bytes(predict(script, model)));
+        REQUIRE((machine.contents() == model));
+    }
 }
 
 TEST_CASE("a batch that RocksDB would refuse writes nothing, and is the command's fault") {

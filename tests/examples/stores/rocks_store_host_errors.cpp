@@ -84,7 +84,8 @@ struct Deposit {
     enum Reaction { throws, gives_up, assumes_zero, throws_another } reaction = throws;
 };
 
-/// Each command adds the rate, which is in a table file, to the balance.
+/// Each command adds the rate, which is in a table file, to the balance. It takes two writes, and
+/// the balance is right only if both stay, or neither.
 struct Savings : NodeRocksDb {
     using Command = Deposit;
     explicit Savings(rocksdb::Env* env)
@@ -100,7 +101,10 @@ struct Savings : NodeRocksDb {
         try {
             write(context, [&](rocksdb::WriteBatch& batch) {
                 if (position().empty()) batch.Put("rate", "1");
-                batch.Put("balance", std::to_string(balance() + rate(deposit)));
+                batch.Put("balance", std::to_string(balance() + 1000));
+            });
+            write(context, [&](rocksdb::WriteBatch& batch) {
+                batch.Put("balance", std::to_string(balance() - 1000 + rate(deposit)));
             });
         } catch (...) {
             if (deposit.reaction == Deposit::throws) throw;

@@ -16,7 +16,8 @@ using testing::Random;
 
 constexpr std::uint64_t page_bytes = 4096, wal_block_bytes = 32768;
 
-/// Command N stores the key N in both column families, so a hole shows in either of them.
+/// Command N stores the key N in both column families, so a hole shows in either of them. Every
+/// other command takes two writes for that.
 struct Register : NodeRocksDb {
     explicit Register(const std::string& position_key)
         : NodeRocksDb({.configure = switch_files_often,
@@ -32,10 +33,18 @@ struct Register : NodeRocksDb {
     }
     void apply_next(std::size_t bytes) {
         const std::uint64_t number = applied() + 1;
-        write(command_number(number), [&](rocksdb::WriteBatch& batch) {
-            batch.Put(std::to_string(number), std::string(bytes, bytes % 2 ? 'x' : '\0'));
-            batch.Put(family("other"), std::to_string(number), "");
+        const NodeApplyContext context = command_number(number);
+        const std::string key = std::to_string(number);
+        const auto add_other = [&](rocksdb::WriteBatch& batch) {
+            batch.Put(family("other"), key, "");
+        };
+        node::detail::CommandWrites::Group group(node_writes(), context);
+        write(context, [&](rocksdb::WriteBatch& batch) {
+            batch.Put(key, std::string(bytes, bytes % 2 ? 'x' : '\0'));
+            if (number % 2 == 0) add_other(batch);
         });
+        if (number % 2 == 1 && get(key)) write(context, add_other);
+        REQUIRE(!group.commit(/*has_thrown=*/false));
     }
     /// A record's size decides how often one begins with a block, which is when RocksDB can resume.
     void apply_some(Random& random, std::uint64_t count) {

@@ -1,5 +1,5 @@
 // NodeSqlite, as its users see it.
-#include "check_adapter.hpp"
+#include "check_writes.hpp"
 #include "little_raft_node_sqlite.hpp"
 
 using namespace little_raft;
@@ -36,7 +36,8 @@ struct SlowCopy : Table {
 
 }  // namespace
 
-TEST_CASE("each position gets one write") { check_rules_of_write<Table>(); }
+TEST_CASE("a command may write several times") { check_several_writes<Table>(); }
+TEST_CASE("outside a node, each position gets one write") { check_rules_of_write<Table>(); }
 TEST_CASE("the digest depends on the data alone") { check_digests<Table>(13697368047976757750U); }
 TEST_CASE("timers, migrations and commands may write nothing") {
     check_timers_and_migrations<Table>();

@@ -45,12 +45,14 @@ const std::vector<std::string> statements{
     "SELECT ?",
     "no SQL"};
 
-/// It catches nothing but the errors of its first statement, and only if the command says so.
+/// It catches nothing but the errors of its first statement or of its last write, and only if the
+/// command says so.
 struct Careless : NodeSqlite {
     using Value = std::variant<std::int64_t, std::uint64_t, double, std::string>;
     struct Command {
         std::vector<std::pair<std::string, Value>> steps;
         bool ignores_first = false, throws = false;
+        bool writes_each_step = false, ignores_last_write = false;
     };
 
     Careless() : NodeSqlite({.schema = schema, .configure = configure}) {}
@@ -73,20 +75,39 @@ struct Careless : NodeSqlite {
             return sql.value<int>(statement, value).value_or(0);
     }
 
+    static int run_step(Sql& sql, const Command& command, std::size_t number) try {
+        const auto& [statement, argument] = command.steps[number];
+        return std::visit([&](const auto& value) { return run(sql, statement, value); }, argument);
+    } catch (const std::exception&) {
+        if (!command.ignores_first || number > 0) throw;
+        return 0;
+    }
+
     int apply(const Command& command, const NodeApplyContext& context) {
+        if (command.writes_each_step) return apply_in_several_writes(command, context);
         return write(context, [&](Sql& sql) {
             int result = 0;
-            for (const auto& step : command.steps) try {
-                    result =
-                        std::visit([&](const auto& value) { return run(sql, step.first, value); },
-                                   step.second);
-                } catch (const std::exception&) {
-                    if (!command.ignores_first || &step != command.steps.data()) throw;
-                }
+            for (std::size_t number = 0; number < command.steps.size(); ++number)
+                result = run_step(sql, command, number);
             sql.run("INSERT INTO applied VALUES (?)", result);
             if (command.throws) throw std::out_of_range("as asked");
             return result;
         });
+    }
+
+    /// The row in `applied` comes first, so it shows if a command that fails leaves a part behind.
+    int apply_in_several_writes(const Command& command, const NodeApplyContext& context) {
+        const int before = applied();
+        write(context, [](Sql& sql) { sql.run("INSERT INTO applied VALUES (0)"); });
+        int result = 0;
+        for (std::size_t number = 0; number < command.steps.size(); ++number) try {
+                if (applied() != before + 1) throw ReplicaFault("a read has missed a write");
+                result = write(context, [&](Sql& sql) { return run_step(sql, command, number); });
+            } catch (const NodeSqliteConstraint&) {
+                if (!command.ignores_last_write || number + 1 < command.steps.size()) throw;
+            }
+        if (command.throws) throw std::out_of_range("as asked");
+        return result;
     }
     int applied() const { return db().value<int>("SELECT count(*) FROM applied").value(); }
 };
@@ -112,7 +133,7 @@ Careless::Command draw_hostile_command(Random& random) {
                                     "now",
                                     "\xff\xfe",
                                     std::string("a\0b", 3)};
-    Careless::Command command{{}, random.one_in(3), random.one_in(10)};
+    Careless::Command command{{}, random.one_in(3), random.one_in(10), random.one_in(2), random.one_in(2)};
     for (std::uint64_t count = 1 + random.below(2); count > 0; --count)
         command.steps.emplace_back(random.pick(statements), random.pick(values));
     return command;
@@ -186,11 +207,14 @@ struct Account : NodeSqlite {
         if (disk) disk->attach();
         db().value("PRAGMA shrink_memory");  // The command must read from the disk.
         try {
-            const int sum =
-                amount + (habit == Habit::catches_everything ? balance() : raw_balance());
-            write(context, [&](Sql& sql) {
-                sql.run("INSERT INTO sums (sum, x) VALUES (?, zeroblob(5000))", sum);
-            });
+            // The balance is right only if both writes stay, or neither.
+            for (const int part : {1000, amount - 1000}) {
+                const int sum =
+                    part + (habit == Habit::catches_everything ? balance() : raw_balance());
+                write(context, [&](Sql& sql) {
+                    sql.run("INSERT INTO sums (sum, x) VALUES (?, zeroblob(5000))", sum);
+                });
+            }
             return true;
         } catch (...) {
             if (habit == Habit::throws_after_handle) throw;

@@ -174,7 +174,7 @@ TEST_CASE("the manual's migration rebuilds a table and keeps the rows that refer
         }
     };
     Opened<Shop> store;
-    store.on_node_upgrade(command_number(1));
+    node::detail::run_migration(store, command_number(1));
     CHECK(store.value("SELECT count(*) FROM orders") == "1");
     CHECK_THROWS_AS(store.run(2, "INSERT INTO users VALUES (2, NULL)"), NodeSqliteConstraint);
     store.run(2, "DELETE FROM users");

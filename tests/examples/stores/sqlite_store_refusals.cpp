@@ -23,7 +23,7 @@ struct Store : Opened<Scripts> {
         open(path);
     }
 
-    std::uint64_t number = 0, cluster_version = 6;
+    std::uint64_t number = 0, cluster_version = node::detail::latest_cluster_version;
 };
 
 void ignore_rejection(Sql& sql, const std::string& statement) {
@@ -179,16 +179,6 @@ TEST_CASE("next_timer follows the rules of the entry that may fire the timer") {
     CHECK(check("SELECT 4294967297", 6).answer.threw);
     CHECK((check("SELECT unixepoch()", 6).due == std::chrono::system_clock::from_time_t(9)));
     check_mentions(check("SELECT unixepoch('2020-01-01', 'utc')", 6).answer.bytes, "time zone");
-}
-
-TEST_CASE("a command's refusal of the time zone does not reach other threads") {
-    Store store({.schema = ""});
-    const auto command = store.node_enter_command(store.next());
-    std::string error;
-    std::thread([&] {
-        error = other_error_of([] { Sql(":memory:").value("SELECT date('now', 'localtime')"); });
-    }).join();
-    CHECK(error == "no error");
 }
 
 TEST_CASE("a cached statement sees each change of the schema") {
