@@ -9,4 +9,4 @@ class Versions(NamedTuple):
 
 MINIMUM = Versions(node=5, kv=3)  # The present code raises older clusters to these.
 RELEASED = Versions(node=6, kv=3)  # The highest of the last release, which the file last_release names.
-LATEST = Versions(node=6, kv=3)
+LATEST = Versions(node=7, kv=3)

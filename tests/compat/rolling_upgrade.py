@@ -1,7 +1,7 @@
 """Upgrades a cluster from the last release one replica at a time, under load, and rolls it back. Each release leads the other,
 takes its forwarded writes, sends it snapshots, and opens directories that the other has closed or left in a crash.
 
-Usage: rolling_upgrade.py memory|sqlite|adapter|kv RELEASED_PROGRAM PRESENT_PROGRAM
+Usage: rolling_upgrade.py memory|sqlite|adapter|held_adapter|rocksdb|kv RELEASED_PROGRAM PRESENT_PROGRAM
 """
 import os
 import sys
@@ -13,8 +13,16 @@ from upgrades.clusters import REPLICAS, start_cluster, version_of
 
 SUBJECT = sys.argv[1]
 OLD, NEW = map(os.path.abspath, sys.argv[2:])
-IS_HELD = SUBJECT == "adapter"  # Its rules depend on the cluster version, so the old program holds the lowest one.
+IS_HELD = SUBJECT == "held_adapter"  # The old program holds the lowest cluster version, whose rules differ too.
+IS_ON_ADAPTER = SUBJECT in ("adapter", "held_adapter", "rocksdb")
 OLD_VERSION, NEW_VERSION = version_of(SUBJECT, MINIMUM if IS_HELD else RELEASED), version_of(SUBJECT, LATEST)
+
+
+def expect_rules(cluster, version):
+    """The ledgers on an adapter tell by which cluster version's rules they have applied their first line and their last."""
+    if IS_ON_ADAPTER:
+        cluster.await_writes(4, [3])
+        expect("the rules of the first line and of the last", cluster.ask(3, "rest"), f"{OLD_VERSION} {version}")
 
 
 def mixed_cluster(cluster):
@@ -44,6 +52,7 @@ def held_upgrade_and_rollback(cluster):
         cluster.replace(replica, NEW, end, "--cluster-version-max", OLD_VERSION)
     cluster.lead(3, follower=2, newcomer=OLD)
     cluster.await_version(OLD_VERSION)
+    expect_rules(cluster, OLD_VERSION)
     cluster.running[3].administer("backup", os.path.abspath("backup"))
     for replica, end in zip(REPLICAS, ("stop", "kill", "stop")):
         cluster.replace(replica, OLD, end)
@@ -63,9 +72,7 @@ def final_upgrade(cluster):
         said = cluster.expect_refusal(OLD, 3)
         expect(f"'{said}' names the reason", f"cluster version {NEW_VERSION}" in said, True)
         cluster.bring_up(3, NEW)
-    if SUBJECT == "adapter":
-        cluster.await_writes(4, [3])
-        expect("random() was allowed at first, and is refused now", cluster.ask(3, "rest"), "1 0")
+    expect_rules(cluster, NEW_VERSION)
 
 
 def rollback_by_restore(cluster, state):

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <random>
 
+#include "little_raft/node/api/erased_machine.hpp"
 #include "little_raft_node_rocksdb.hpp"
 #include "little_raft_node_sqlite.hpp"
 
@@ -17,12 +18,32 @@ using node::detail::require_ok;
 
 constexpr int rounds = 21;
 
-NodeApplyContext command(std::uint64_t number) {
-    NodeApplyContext context;
-    context.number = number;
-    context.cluster = "0123456789abcdef";
-    return context;
-}
+/// Each command passes its number to `change`, in one write. It runs as it would on a node.
+template <class Adapter, class Change>
+class Machine : public Adapter {
+ public:
+    using Command = int;
+    static constexpr bool node_members_are_local = true;
+
+    Machine(Adapter adapter, const fs::path& directory, Change change)
+        : Adapter(std::move(adapter)), change_(std::move(change)) {
+        fs::create_directory(directory);
+        this->open(directory);
+    }
+
+    void apply(int number, const NodeApplyContext& context) {
+        this->write(context, [&](auto& target) { change_(target, number); });
+    }
+    void operator()(int number) const {
+        service_.apply_in_context(
+            node::to_bytes(number),
+            {.number = static_cast<std::uint64_t>(number), .cluster = "0123456789abcdef"});
+    }
+
+ private:
+    Change change_;
+    node::detail::Service service_ = node::detail::service_of(*this);
+};
 
 /// The two take turns, so that a change of the host's speed affects both alike.
 void compare(const std::string& name, int writes, const auto& bare, const auto& adapted) {
@@ -70,29 +91,24 @@ void compare_sqlite(const fs::path& directory) {
         sqlite3_reset(prepared);
     };
 
-    NodeSqlite adapter({.schema = schema});
-    fs::create_directory(directory / "adapter");
-    adapter.open(directory / "adapter");
-    compare("SQLite, an insertion with two triggers", 2000, write_bare, [&](int number) {
-        adapter.write(command(number), [&](auto& sql) { sql.run(insert, number); });
-    });
+    Machine adapted(NodeSqlite({.schema = schema}), directory / "adapter",
+                    [&](auto& sql, int number) { sql.run(insert, number); });
+    compare("SQLite, an insertion with two triggers", 2000, write_bare, adapted);
 }
 
 void compare_rocksdb(const fs::path& directory, std::size_t value_bytes, int writes) {
     std::string value(value_bytes, ' ');
     std::generate(value.begin(), value.end(), std::minstd_rand());
-    NodeRocksDb bare, adapter;
+    NodeRocksDb bare;
     bare.open(directory / fmt::format("bare{}", value_bytes));
-    adapter.open(directory / fmt::format("adapter{}", value_bytes));
+    Machine adapted(NodeRocksDb(), directory / fmt::format("adapter{}", value_bytes),
+                    [&](auto& batch, int number) { batch.Put(std::to_string(number), value); });
     rocksdb::WriteOptions without_wal;
     without_wal.disableWAL = true;
     compare(
         fmt::format("RocksDB, a value of {} bytes", value_bytes), writes,
         [&](int number) { require_ok(bare.db().Put(without_wal, std::to_string(number), value)); },
-        [&](int number) {
-            adapter.write(command(number),
-                          [&](auto& batch) { batch.Put(std::to_string(number), value); });
-        });
+        adapted);
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
-// The second version of the ledger on NodeSqlite. Each line also stores whether the adapter allowed
-// a statement that cluster version 6 refuses, so `verify` finds a replica that changes its rules
-// at another entry than the others.
+// The second version of the ledger on NodeSqlite. Each line also stores the cluster version whose
+// rules it has met: 6 refuses random(), and 7 allows a second write. So `verify` finds a replica
+// that changes its rules at another entry than the others.
 #pragma once
 
 #include "ledger.hpp"
@@ -14,7 +14,7 @@ class AdapterLedger : public little_raft::NodeSqlite {
     using Command = SecondLedger::Command;
 
     AdapterLedger()
-        : NodeSqlite({.schema = "CREATE TABLE lines (id INTEGER PRIMARY KEY, line, allowed);"
+        : NodeSqlite({.schema = "CREATE TABLE lines (id INTEGER PRIMARY KEY, line, rules);"
                                 "CREATE TABLE timers (due, n)"}) {}
 
     std::string apply(const Command& command, const Context& context) {
@@ -26,6 +26,7 @@ class AdapterLedger : public little_raft::NodeSqlite {
                 sql.run("INSERT INTO timers VALUES (?, ?)", time.time_since_epoch().count(), n);
             for (const std::string& line : news.lines) add(sql, line);
         });
+        if (!news.lines.empty()) try_second_write(context);
         return answer;
     }
     std::optional<std::chrono::system_clock::time_point> next_timer() const {
@@ -49,15 +50,22 @@ class AdapterLedger : public little_raft::NodeSqlite {
             lines.push_back(line);
         return lines;
     }
-    /// Tells the rules of the first line and of the last, as "1 0" after an upgrade.
+    /// Tells the rules of the first line and of the last, as "5 7" after an upgrade.
     std::string rest() const {
-        const std::string query = "SELECT allowed FROM lines ORDER BY id";
+        const std::string query = "SELECT rules FROM lines ORDER BY id";
         return db().value(query).value() + " " + db().value(query + " DESC").value();
     }
 
  private:
     static void add(Sql& sql, const std::string& line) {
-        sql.run("INSERT INTO lines (line, allowed) VALUES (?, ?)", line, allows_random(sql));
+        sql.run("INSERT INTO lines (line, rules) VALUES (?, ?)", line, allows_random(sql) ? 5 : 6);
+    }
+    bool try_second_write(const Context& context) try {
+        const int last = db().value<int>("SELECT max(id) FROM lines").value();
+        write(context, [&](Sql& sql) { sql.run("UPDATE lines SET rules = 7 WHERE id = ?", last); });
+        return true;
+    } catch (const std::logic_error&) {
+        return false;
     }
     static bool allows_random(const Sql& sql) try {
         return sql.value("SELECT random()").has_value();

@@ -1,6 +1,6 @@
 // A node with one of the ledgers: first, second, adapter, table, failing_table, which cannot save a
 // snapshot, or wrong_second, which computes other results. The rolling upgrades also compile it
-// against the last release. Its requests are:
+// against the last release. With ON_ROCKSDB, it has only the ledger on that. Its requests are:
 //     note N [KEY]   the command that the second version adds
 //     fenced N       a put in the last term in which this process was the leader
 //     arm N          a timer that is due after N milliseconds
@@ -16,6 +16,9 @@
 
 #include "adapter_ledger.hpp"
 #include "terminal.hpp"
+#ifdef ON_ROCKSDB
+#include "rocks_ledger.hpp"
+#endif
 
 class LastLeadership {
  public:
@@ -73,9 +76,13 @@ int run(const lr::NodeOptions& options) {
 int main(int argc, char** argv) {
     std::string machine;
     const lr::NodeOptions options = options_of(argc, argv, machine);
+#ifdef ON_ROCKSDB
+    return run<RocksLedger>(options);
+#else
     checkpoints_fail = machine == "failing_table";
     spoils_lines = machine == "wrong_second";
     if (machine == "first") return run<FirstLedger>(options);
     if (machine == "adapter") return run<AdapterLedger>(options);
     return machine.ends_with("second") ? run<SecondLedger>(options) : run<Table>(options);
+#endif
 }

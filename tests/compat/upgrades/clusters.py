@@ -236,7 +236,8 @@ class KvCluster(Cluster):
 def start_cluster(subject, *arguments):
     if subject == "kv":
         return KvCluster(*arguments)
-    return NodeCluster({"memory": "second", "sqlite": "table", "adapter": "adapter"}[subject], *arguments)
+    machines = {"memory": "second", "sqlite": "table", "adapter": "adapter", "held_adapter": "adapter", "rocksdb": "rocksdb"}
+    return NodeCluster(machines[subject], *arguments)
 
 
 def version_of(subject, versions):
