@@ -41,7 +41,9 @@ struct Journal : Table {
         if (!text().ends_with('!')) return std::nullopt;
         return std::chrono::system_clock::time_point();
     }
-    void on_timer(const NodeApplyContext& context) { apply(text().size() % 2 ? "tt" : "", context); }
+    void on_timer(const NodeApplyContext& context) {
+        apply(text().size() % 2 ? "tt" : "", context);
+    }
     void on_node_upgrade(const NodeApplyContext& context) {
         if (context.version != 3) return;
         for (const char* part : {"on", "ce"})

@@ -32,10 +32,9 @@ struct Script {
 
 using Contents = std::map<std::pair<std::string, std::string>, std::string>;
 
-const std::vector<std::string> texts{
-    "",         std::string(1, '\0'),    "a",    "b",
-    "7",        "99999999999999999999",  "\xff", "\xff\xff",
-    "position", std::string(70'000, 'k')};
+const std::vector<std::string> texts{"",         std::string(1, '\0'),    "a",    "b",
+                                     "7",        "99999999999999999999",  "\xff", "\xff\xff",
+                                     "position", std::string(70'000, 'k')};
 
 std::string summarize(const Contents& contents) {
     return " " + std::to_string(std::hash<std::string>()(node::to_bytes(contents)));
@@ -229,7 +228,8 @@ TEST_CASE("reads see the writes of a long command, whose ranges overlap") {
         for (Contents ahead = model; script.writes.size() < 30;)
             if (const Write next = draw_write(random); predict(next, ahead))
                 script.writes.push_back(next);
-        const auto answer = service.apply_in_context(node::to_bytes(script), command_number(number));
+        const auto answer =
+            service.apply_in_context(node::to_bytes(script), command_number(number));
         REQUIRE(answer.bytes == node::to_bytes(predict(script, model)));
         REQUIRE((machine.contents() == model));
     }

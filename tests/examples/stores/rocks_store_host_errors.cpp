@@ -16,18 +16,13 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 /// RocksDB's own threads meet no errors, so the seed decides which call fails.
-thread_local bool is_in_apply = false;
-
-struct InApply {
-    InApply() { is_in_apply = true; }
-    ~InApply() { is_in_apply = false; }
-};
+thread_local bool is_machine_thread = false;
 
 /// Fails a single call, so that all later calls of the same command succeed.
 struct Trap {
     void arm(std::uint64_t calls_before) { countdown = static_cast<int>(calls_before) + 1; }
     bool is_armed() const { return countdown > 0; }
-    bool springs() { return is_in_apply && is_armed() && --countdown == 0; }
+    bool springs() { return is_machine_thread && is_armed() && --countdown == 0; }
     std::atomic<int> countdown = 0;
 };
 
@@ -97,7 +92,7 @@ struct Savings : NodeRocksDb {
           }}) {}
 
     void apply(const Deposit& deposit, const NodeApplyContext& context) {
-        const InApply in_apply;
+        is_machine_thread = true;
         try {
             write(context, [&](rocksdb::WriteBatch& batch) {
                 if (position().empty()) batch.Put("rate", "1");

@@ -29,8 +29,8 @@ struct Adder : rocksdb::AssociativeMergeOperator {
     static inline std::atomic<int> calls = 0;
 };
 
-struct Counters : Driven<NodeRocksDb> {
-    Counters() : Driven(NodeRocksDbSettings{.configure = use_adder}) {}
+struct Tallies : Driven<NodeRocksDb> {
+    Tallies() : Driven(NodeRocksDbSettings{.configure = use_adder}) {}
     static void use_adder(rocksdb::Options& options) {
         options.merge_operator = std::make_shared<Adder>();
     }
@@ -59,7 +59,7 @@ std::string raw_value(rocksdb::DB& db, const std::string& key) {
 }  // namespace
 
 TEST_CASE("inside a write, reads see the earlier writes but not its own batch") {
-    Counters store;
+    Tallies store;
     CHECK(store.submit_writes({[](Batch& batch) { batch.Put("a", "1"); },
                                [&](Batch& batch) {
                                    batch.Put("a", "2");
@@ -70,7 +70,7 @@ TEST_CASE("inside a write, reads see the earlier writes but not its own batch") 
 }
 
 TEST_CASE("a scan does not see what its visitor writes") {
-    Counters store;
+    Tallies store;
     store.submit([&](Context context) { store.put(context, "a", "1"); });
     store.submit([&](Context context) {
         store.put(context, "c", "2");
@@ -87,7 +87,7 @@ TEST_CASE("a scan does not see what its visitor writes") {
 }
 
 TEST_CASE("an entity reads the same before and after its command ends") {
-    Counters store;
+    Tallies store;
     const std::string name(300, 'n'), value(200, 'v');
     store.submit([&](Context context) {
         store.write(context, [&](Batch& batch) {
@@ -100,7 +100,7 @@ TEST_CASE("an entity reads the same before and after its command ends") {
 }
 
 TEST_CASE("db() sees each write that has returned") {
-    Counters store;
+    Tallies store;
     CHECK(store.submit([&](Context context) {
         store.put(context, "a", "1");
         store.put(context, "b", "2");
@@ -113,7 +113,7 @@ TEST_CASE("db() sees each write that has returned") {
 }
 
 TEST_CASE("no restart serves a part of a command that has called db()") {
-    Counters store;
+    Tallies store;
     const Scratch killed;
     CHECK_THROWS_WITH(store.submit([&](Context context) {
         store.db();
@@ -127,7 +127,7 @@ TEST_CASE("no restart serves a part of a command that has called db()") {
 }
 
 TEST_CASE("a merge that its operator rejects fails only the command") {
-    Counters store;
+    Tallies store;
     const auto put_text = [](Batch& batch) { batch.Put("n", "text"); };
     const auto add = [](Batch& batch) { batch.Merge("n", "1"); };
     const auto is_rejected = [&](const std::vector<std::function<void(Batch&)>>& changes) {
@@ -150,7 +150,7 @@ TEST_CASE("a merge that its operator rejects fails only the command") {
 }
 
 TEST_CASE("the check of a merge does not get slower with each earlier merge") {
-    Counters store;
+    Tallies store;
     constexpr int merges = 1000;
     Adder::calls = 0;
     for (int count = 0; count < merges; ++count)

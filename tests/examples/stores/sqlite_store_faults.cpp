@@ -133,7 +133,8 @@ Careless::Command draw_hostile_command(Random& random) {
                                     "now",
                                     "\xff\xfe",
                                     std::string("a\0b", 3)};
-    Careless::Command command{{}, random.one_in(3), random.one_in(10), random.one_in(2), random.one_in(2)};
+    Careless::Command command{
+        {}, random.one_in(3), random.one_in(10), random.one_in(2), random.one_in(2)};
     for (std::uint64_t count = 1 + random.below(2); count > 0; --count)
         command.steps.emplace_back(random.pick(statements), random.pick(values));
     return command;

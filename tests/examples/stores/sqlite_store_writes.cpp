@@ -96,7 +96,8 @@ TEST_CASE("a command that spoils its transaction after a write fails as a whole"
 
 TEST_CASE("changes() in a trigger depends on no earlier command or write") {
     Shop shop;
-    shop.submit([&](Context context) { shop.change(context, "INSERT INTO users VALUES (2), (3)"); });
+    shop.submit(
+        [&](Context context) { shop.change(context, "INSERT INTO users VALUES (2), (3)"); });
     SUBCASE("in the same process") {}
     SUBCASE("after a restart") { shop.restart(); }
     shop.submit([&](Context context) {

@@ -140,7 +140,9 @@ class RocksDatabase {
         return found->second.get();
     }
     Family* position_family() const { return position_family_; }
-    bool has_position(const Family* other) const { return other->GetID() == position_family_->GetID(); }
+    bool has_position(const Family* other) const {
+        return other->GetID() == position_family_->GetID();
+    }
     const std::string& position_key() const { return position_key_; }
 
  private:

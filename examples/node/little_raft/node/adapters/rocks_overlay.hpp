@@ -51,7 +51,8 @@ class RocksOverlay {
         first.empty() ? stored.SeekToFirst() : stored.Seek(first);
         auto written = first.empty() ? values_.begin() : values_.lower_bound(first);
         while (skip_deleted_ranges(stored) && (stored.Valid() || written != values_.end())) {
-            if (written == values_.end() || (stored.Valid() && precedes_(stored.key(), written->first))) {
+            if (written == values_.end() ||
+                (stored.Valid() && precedes_(stored.key(), written->first))) {
                 if (!visit(stored.key().ToStringView(), stored.value().ToStringView())) return;
                 stored.Next();
                 continue;

@@ -87,7 +87,7 @@ class RocksWrites final : public CommandWrites {
         held_.clear();
     }
 
-    void require_undoable(const std::string& reason) const override {
+    void require_undone(const std::string& reason) const override {
         if (has_written_early_)
             throw ReplicaFault("the writes of a command that has called db() cannot be undone: " +
                                reason);

@@ -29,7 +29,7 @@ class SqliteWrites final : public CommandWrites {
         // SQLite restores that number after each run of a trigger, and only a statement resets it.
         sqlite3_set_last_insert_rowid(handle(), 0);
         if (context.cluster_version >= version_of_whole_commands)
-            db_.run("DELETE FROM raft WHERE 0");
+            db_.run("UPDATE raft SET position = NULL WHERE 0");
     }
 
     void end_write(const std::string& position) override {
@@ -70,7 +70,7 @@ class SqliteWrites final : public CommandWrites {
         transaction_.reset();
     }
 
-    void require_undoable(const std::string&) const override {}
+    void require_undone(const std::string&) const override {}
 
     SqliteSession& session() const { return session_of(db_); }
     sqlite3* handle() const { return session().connection(); }

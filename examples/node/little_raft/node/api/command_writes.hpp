@@ -70,8 +70,8 @@ class CommandWrites {
         }
     }
 
-    /// Called when a migration has failed. Before cluster version 7, its first write is committed by
-    /// then, and a restart would take the migration for complete.
+    /// Called when a migration has failed. Before cluster version 7, its first write is committed
+    /// by then, and a restart would take the migration for complete.
     void disown(const NodeApplyContext& context) {
         if (position_ != context.position()) return;
         next_position_ = unfinished_mark;
@@ -100,7 +100,8 @@ class CommandWrites {
     CommandWrites(std::filesystem::path its_directory, std::string position, CommandFaults& faults)
         : directory(std::move(its_directory)), position_(std::move(position)), faults_(faults) {
         if (position_ == unfinished_mark)
-            throw DatabaseNeedsRebuild("it has writes of a command or migration that did not finish");
+            throw DatabaseNeedsRebuild(
+                "it has writes of a command or migration that did not finish");
     }
 
     CommandFaults& faults() const { return faults_; }
@@ -132,8 +133,8 @@ class CommandWrites {
     virtual void commit(const std::string& position) = 0;
     /// Drops all that has not been committed, if anything.
     virtual void discard() noexcept = 0;
-    /// Throws ReplicaFault if discard() cannot undo all writes of the group.
-    virtual void require_undoable(const std::string& reason) const = 0;
+    /// Throws ReplicaFault if discard() could not undo all writes of the group.
+    virtual void require_undone(const std::string& reason) const = 0;
 
     void start(const NodeApplyContext& context) {
         if (context.number == 0 && (group_ || !position_.empty()))
@@ -173,8 +174,8 @@ class CommandWrites {
             }
         faults_.rethrow_host_error();
         if (group_->failure) {
-            require_undoable(*group_->failure);
             discard();
+            require_undone(*group_->failure);
         } else if (group_->writes > 0) {
             commit_next_position();
         }
