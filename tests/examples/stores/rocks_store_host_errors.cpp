@@ -16,18 +16,13 @@ using rocksdb::IOStatus;
 using rocksdb::Slice;
 
 /// RocksDB's own threads meet no errors, so the seed decides which call fails.
-thread_local bool is_in_apply = false;
-
-struct InApply {
-    InApply() { is_in_apply = true; }
-    ~InApply() { is_in_apply = false; }
-};
+thread_local bool is_machine_thread = false;
 
 /// Fails a single call, so that all later calls of the same command succeed.
 struct Trap {
     void arm(std::uint64_t calls_before) { countdown = static_cast<int>(calls_before) + 1; }
     bool is_armed() const { return countdown > 0; }
-    bool springs() { return is_in_apply && is_armed() && --countdown == 0; }
+    bool springs() { return is_machine_thread && is_armed() && --countdown == 0; }
     std::atomic<int> countdown = 0;
 };
 
@@ -84,7 +79,8 @@ struct Deposit {
     enum Reaction { throws, gives_up, assumes_zero, throws_another } reaction = throws;
 };
 
-/// Each command adds the rate, which is in a table file, to the balance.
+/// Each command adds the rate, which is in a table file, to the balance. It takes two writes, and
+/// the balance is right only if both stay, or neither.
 struct Savings : NodeRocksDb {
     using Command = Deposit;
     explicit Savings(rocksdb::Env* env)
@@ -96,11 +92,14 @@ struct Savings : NodeRocksDb {
           }}) {}
 
     void apply(const Deposit& deposit, const NodeApplyContext& context) {
-        const InApply in_apply;
+        is_machine_thread = true;
         try {
             write(context, [&](rocksdb::WriteBatch& batch) {
                 if (position().empty()) batch.Put("rate", "1");
-                batch.Put("balance", std::to_string(balance() + rate(deposit)));
+                batch.Put("balance", std::to_string(balance() + 1000));
+            });
+            write(context, [&](rocksdb::WriteBatch& batch) {
+                batch.Put("balance", std::to_string(balance() - 1000 + rate(deposit)));
             });
         } catch (...) {
             if (deposit.reaction == Deposit::throws) throw;
