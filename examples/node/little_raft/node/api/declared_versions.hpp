@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_DECLARED_VERSIONS_HPP
 #define LITTLE_RAFT_NODE_DECLARED_VERSIONS_HPP
 
+#include "command_steps.hpp"
 #include "machine_concepts.hpp"
 #include "service.hpp"
 
@@ -72,10 +73,7 @@ void add_upgrade_hook(Service& service, M& machine) {
         "little_raft: declare this member as void on_node_upgrade(const NodeApplyContext&)");
     if constexpr (is_callable)
         service.on_upgrade = [&machine](const NodeApplyContext& context) {
-            [[maybe_unused]] const auto faults = detail::watch_faults(machine);
-            [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
-            machine.on_node_upgrade(context);
-            detail::store_position(machine, context);
+            detail::run_migration(machine, context);
         };
 }
 

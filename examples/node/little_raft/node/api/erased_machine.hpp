@@ -7,6 +7,7 @@
 #include "../codec/iostreams.hpp"
 #include "../codec/type_usage.hpp"
 #include "adapter_members.hpp"
+#include "command_steps.hpp"
 #include "declared_versions.hpp"
 #include "machine_concepts.hpp"
 #include "request.hpp"
@@ -107,12 +108,7 @@ void add_apply(Service& service, M& machine) {
     if (TakesContext<M>)
         service.apply_in_context = [&machine, apply](std::string_view bytes,
                                                      const NodeApplyContext& context) {
-            [[maybe_unused]] const auto faults = detail::watch_faults(machine);
-            [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
-            Answer answer = apply(bytes, context);
-            if (answer.threw) detail::restore_settings(machine);
-            detail::store_position(machine, context);
-            return answer;
+            return detail::run_command(machine, context, [&] { return apply(bytes, context); });
         };
 }
 
@@ -143,9 +139,8 @@ template <class M>
 void add_database(Service& service, M& machine) {
     check_database_members<M>();
     check_adapter_members<M>();
-    using Path = std::filesystem::path;
     service.database = {
-        .open = [&machine](const std::string& path) { machine.open(Path(path)); },
+        .open = [&machine](const std::string& path) { detail::open_database(machine, path); },
         .checkpoint = nullptr,
         .position = [&machine] { return std::string(std::as_const(machine).position()); },
         .close = [&machine] { machine.close(); }};
@@ -255,12 +250,9 @@ void add_timers(Service& service, M& machine) {
             return detail::check_timer_on_adapter(machine, context);
         };
     service.on_timer = [&machine](const NodeApplyContext& context) {
-        [[maybe_unused]] const auto faults = detail::watch_faults(machine);
-        [[maybe_unused]] const auto scope = detail::enter_command(machine, context);
-        Answer answer = detail::answer_of(machine, [&] { machine.on_timer(context); });
-        if (answer.threw) detail::restore_settings(machine);
-        detail::store_position(machine, context);
-        return answer;
+        const auto fire = [&] { machine.on_timer(context); };
+        return detail::run_command(machine, context,
+                                   [&] { return detail::answer_of(machine, fire); });
     };
 }
 
