@@ -46,28 +46,15 @@ class Capacities {
         return own == in_place_.end() ? loss_in_items_ : Loss({*own, *other});
     }
 
-    /// The cases follow codec::take, which reads fields in place and items into blank values.
     template <class T>
     void add([[maybe_unused]] const T& value) {
-        [[maybe_unused]] const auto add_fields = [this](const auto&... field) {
-            (this->add(field), ...);
-        };
-        if constexpr (!has_bounded_container<T>()) {
+        if constexpr (codec::BoundedContainer<T>) in_place_.push_back(value.capacity());
+        if constexpr (!has_bounded_container<T>())
             return;
-        } else if constexpr (codec::is_a<T, std::optional>) {
-            if (value) add_item(*value);
-        } else if constexpr (codec::is_a<T, std::variant>) {
-            std::visit([this](const auto& held) { this->add_item(held); }, value);
-        } else if constexpr (codec::Container<T>) {
-            if constexpr (codec::BoundedContainer<T>) in_place_.push_back(value.capacity());
-            for (const typename T::value_type& item : value) add_item(item);
-        } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
-            for (const auto& item : value) add(item);
-        } else if constexpr (codec::Tuple<T>) {
-            std::apply(add_fields, value);
-        } else {
-            detail::with_fields(value, add_fields);
-        }
+        else if constexpr (codec::ReadInPlace<T>)
+            codec::for_each_part(value, [this](const auto& part) { this->add(part); });
+        else
+            codec::for_each_part(value, [this](const auto& part) { this->add_item(part); });
     }
 
     template <class T>

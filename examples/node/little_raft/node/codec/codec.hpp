@@ -1,7 +1,8 @@
 // Your values as bytes, and back: to_bytes(value), from_bytes<T>(bytes).
 //
-// A value is a number, an enum, a string, a duration, a time point, or an optional, variant, pair,
-// tuple, array, container or plain struct of values. Any other has a NodeCodec, or two members:
+// A value is a number, an enum, a string, a duration, a time point, or an optional, variant,
+// expected, pair, tuple, array, container or plain struct of values. Any other has a NodeCodec, or
+// two members:
 //
 //     std::string encode() const;
 //     static std::optional<T> decode(std::string_view bytes);
@@ -12,17 +13,11 @@
 #define LITTLE_RAFT_NODE_CODEC_HPP
 
 #include <bit>
-#include <chrono>
-#include <optional>
-#include <tuple>
-#include <utility>
-#include <variant>
 
 #include "container_check.hpp"
 #include "msgpack_io.hpp"
-#include "reflection.hpp"
 #include "tree_prefetcher.hpp"
-#include "user_codec.hpp"
+#include "unsupported_types.hpp"
 
 namespace little_raft::node {
 
@@ -46,28 +41,14 @@ namespace codec {
 /// Of structs within structs. Safety: no input can exhaust the stack with a recursive type.
 inline constexpr int depth_max = 200;
 
-template <class T, template <class...> class Template>
-inline constexpr bool is_a = false;
-template <template <class...> class Template, class... Arguments>
-inline constexpr bool is_a<Template<Arguments...>, Template> = true;
-
-template <class T>
-concept Container = requires(T& all, typename T::value_type item) {
-    all.clear();
-    all.insert(all.end(), std::move(item));
-};
 /// Such as boost::circular_buffer. A container with reserve(count) grows when it is full.
 template <class T>
-concept BoundedContainer = Container<T> && requires(const T& all) {
+concept BoundedContainer = kind_of<T>
+== Kind::container&& requires(const T& all) {
     all.full();
     static_cast<std::size_t>(all.capacity());
-} && !requires(T & all, std::size_t count) {
-    all.reserve(count);
-};
-template <class T>
-concept Tuple = requires {
-    std::tuple_size<T>::value;
-};
+}
+&&!requires(T & all, std::size_t count) { all.reserve(count); };
 template <class T>
 concept Scalar = std::is_arithmetic_v<T> || std::is_enum_v<T>;
 
@@ -109,34 +90,30 @@ template <bool InContainer = false, class T>
 std::size_t least_size(const T& value);
 
 template <bool InContainer = false, class T>
-std::size_t least_size_of_fields(const T& value) {
-    if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>)
-        return detail::with_fields(
-            value, [](auto&... field) { return (detail::least_size<InContainer>(field) + ...); });
-    else
-        return 0;
+std::size_t least_size_of_members(const T& value) {
+    return codec::with_members(value, [](auto&... member) {
+        return (std::size_t{0} + ... + detail::least_size<InContainer>(member));
+    });
 }
 
 /// A cheap lower bound of what codec::put writes, case by case, and exact for most commands. It
 /// calls no encode(), and visits the items only of contiguous containers that are in no other.
 template <bool InContainer, class T>
 std::size_t least_size(const T& value) {
+    using codec::Kind;
+    constexpr Kind kind = codec::kind_of<T>;
     const auto size_of = [](const auto& part) { return detail::least_size<InContainer>(part); };
     if constexpr (WrittenAsIs<T>) {
         return size_of_bytes(value.size());
-    } else if constexpr (codec::EncodesItself<T>) {
-        return size_of_bytes(0);
-    } else if constexpr (codec::Scalar<T>) {
+    } else if constexpr (kind == Kind::number) {
         return size_of_number(codec::to_number(value));
-    } else if constexpr (codec::is_a<T, std::chrono::duration>) {
-        return size_of(value.count());
-    } else if constexpr (codec::is_a<T, std::chrono::time_point>) {
-        return size_of(value.time_since_epoch());
-    } else if constexpr (codec::is_a<T, std::optional>) {
+    } else if constexpr (kind == Kind::time) {
+        return size_of(codec::ticks_of(value));
+    } else if constexpr (kind == Kind::optional) {
         return 1 + (value ? size_of(*value) : 0);
-    } else if constexpr (codec::is_a<T, std::variant>) {
-        return 1 + std::visit(size_of, value);
-    } else if constexpr (codec::Container<T> || (codec::Tuple<T> && requires { value.size(); })) {
+    } else if constexpr (kind == Kind::variant) {
+        return 1 + codec::with_held(value, size_of);
+    } else if constexpr (kind == Kind::container || kind == Kind::array) {
         const auto count = static_cast<std::size_t>(value.size());
         if constexpr (!InContainer && requires { value.data(); }) {
             std::size_t size = size_of_number(count);
@@ -145,11 +122,12 @@ std::size_t least_size(const T& value) {
         } else {
             return size_of_number(count) + count;
         }
-    } else if constexpr (codec::Tuple<T>) {
-        return std::apply(
-            [&](const auto&... item) { return (std::size_t{1} + ... + size_of(item)); }, value);
+    } else if constexpr (kind == Kind::tuple) {
+        return 1 + detail::least_size_of_members<InContainer>(value);
+    } else if constexpr (kind == Kind::plain_struct) {
+        return size_of_bytes(detail::least_size_of_members<InContainer>(value));
     } else {
-        return size_of_bytes(detail::least_size_of_fields<InContainer>(value));
+        return size_of_bytes(0);
     }
 }
 
@@ -158,49 +136,47 @@ namespace codec {
 /// Each value takes at least one byte. Out is a Writer or a StreamWriter.
 template <class T, class Out>
 void put(Out& out, const T& value, [[maybe_unused]] int depth) {
+    constexpr Kind kind = kind_of<T>;
     if constexpr (WrittenAsIs<T>) {
         out.bytes(value);
-    } else if constexpr (EncodesItself<T>) {
+    } else if constexpr (kind == Kind::custom) {
         const auto& bytes = detail::encode_by_user(value);
         // Safety: a stream is a snapshot or a backup, which replaces the earlier copy of the state.
         if constexpr (!std::is_same_v<Out, Writer>) detail::require_decodable<T>(bytes);
         out.bytes(bytes);
-    } else if constexpr (Scalar<T>) {
+    } else if constexpr (kind == Kind::number) {
         out.number(codec::to_number(value));
-    } else if constexpr (is_a<T, std::chrono::duration>) {
-        codec::put(out, value.count(), depth);
-    } else if constexpr (is_a<T, std::chrono::time_point>) {
-        codec::put(out, value.time_since_epoch(), depth);
-    } else if constexpr (is_a<T, std::optional>) {
+    } else if constexpr (kind == Kind::time) {
+        codec::put(out, codec::ticks_of(value), depth);
+    } else if constexpr (kind == Kind::optional) {
         out.number(value.has_value());
         if (value) codec::put(out, *value, depth);
-    } else if constexpr (is_a<T, std::variant>) {
-        out.number(value.index());
-        std::visit([&](const auto& held) { codec::put(out, held, depth); }, value);
-    } else if constexpr (Container<T> || (Tuple<T> && requires { value.size(); })) {
-        if constexpr (Container<T>) detail::require_plain_container<T>();
+    } else if constexpr (kind == Kind::variant) {
+        out.number(codec::index_of(value));
+        codec::with_held(value, [&](const auto& held) { codec::put(out, held, depth); });
+    } else if constexpr (kind == Kind::container || kind == Kind::array) {
+        if constexpr (kind == Kind::container) detail::require_plain_container<T>();
         out.number(static_cast<std::uint64_t>(value.size()));
         auto prefetcher = detail::prefetcher_of(value);
         for (const typename T::value_type& item : value) {
             prefetcher.advance();
             codec::put(out, item, depth);
         }
-    } else if constexpr (Tuple<T>) {
+    } else if constexpr (kind == Kind::tuple) {
         out.number(std::tuple_size_v<T>);
-        std::apply([&](const auto&... item) { (codec::put(out, item, depth), ...); }, value);
-    } else {
-        static_assert(std::is_aggregate_v<T>,
-                      "little_raft: this type is not a plain struct, so it needs encode and "
-                      "decode, as members or in a NodeCodec");
+        codec::with_members(value, [&](auto&... item) { (codec::put(out, item, depth), ...); });
+    } else if constexpr (kind == Kind::plain_struct) {
         if (depth >= depth_max) throw std::length_error("structs are nested too deeply");
         const auto put_fields = [&] {
-            detail::with_fields(value,
+            codec::with_members(value,
                                 [&](auto&... field) { (codec::put(out, field, depth + 1), ...); });
         };
         if constexpr (std::is_same_v<Out, Writer>)
-            out.nested(detail::least_size_of_fields(value), put_fields);
+            out.nested(detail::least_size_of_members(value), put_fields);
         else
             out.nested(put_fields);
+    } else {
+        refuse_unsupported<T>();
     }
 }
 
@@ -208,26 +184,30 @@ void put(Out& out, const T& value, [[maybe_unused]] int depth) {
 template <class T, class In>
 void take(In& in, T& value, int depth);
 
-template <std::size_t Kind = 0, class T, class In>
-void take_variant(In& in, std::uint64_t kind, T& value, int depth) {
-    using Held = std::variant_alternative_t<Kind, T>;
-    if (kind == Kind)
+template <std::size_t Index = 0, class T, class In>
+void take_variant(In& in, std::uint64_t index, T& value, int depth) {
+    using Held = std::variant_alternative_t<Index, T>;
+    if (index == Index)
         return detail::with_blank<Held>([&](Held& blank) {
-            codec::take(in, value.template emplace<Kind>(std::move(blank)), depth);
+            codec::take(in, value.template emplace<Index>(std::move(blank)), depth);
         });
-    if constexpr (Kind + 1 < std::variant_size_v<T>)
-        codec::take_variant<Kind + 1>(in, kind, value, depth);
+    if constexpr (Index + 1 < std::variant_size_v<T>)
+        codec::take_variant<Index + 1>(in, index, value, depth);
     else
         in.refuse();
 }
 
-/// The key of a map's own items cannot be written to.
-template <class T>
-auto blank_item() {
-    if constexpr (requires { typename T::mapped_type; })
-        return std::pair<typename T::key_type, typename T::mapped_type>();
-    else
-        return typename T::value_type();
+template <Expected T, class In>
+void take_expected(In& in, T& value, int depth) {
+    detail::with_blank<typename Parts<T>::Variant>([&](auto& either) {
+        codec::take(in, either, depth);
+        if (either.index() == 1)
+            value = typename T::unexpected_type(std::get<1>(std::move(either)));
+        else if constexpr (std::is_void_v<Item<T>>)
+            value.emplace();
+        else
+            value = T(std::in_place, std::get<0>(std::move(either)));
+    });
 }
 
 /// Grows a full ring buffer that still has to take `count` items, and returns false if it cannot.
@@ -252,14 +232,13 @@ auto appender_to(T& all) {
 template <class T, class In>
 void take_container(In& in, T& all, int depth) {
     detail::require_plain_container<T>();
-    using Item = decltype(blank_item<T>());
     all.clear();
     auto append = codec::appender_to(all);
     for (auto count = in.number_below(in.remaining()); count > 0 && !in.failed(); --count) {
         // A stream is a snapshot, whose capacities must match those of a replay of the log.
         if constexpr (BoundedContainer<T> && std::is_same_v<In, Reader>)
             if (!codec::grow_if_full(all, static_cast<std::size_t>(count))) return in.refuse();
-        detail::with_blank<Item>([&](Item& item) {
+        detail::with_blank<Item<T>>([&](Item<T>& item) {
             codec::take(in, item, depth);
             append(item);
         });
@@ -268,53 +247,57 @@ void take_container(In& in, T& all, int depth) {
 
 template <class T, class In>
 void take_struct(In& in, T& value, int depth) {
+    static_assert(!has_bit_field<T>,
+                  "little_raft: a bit-field cannot be stored; use a whole integer or a bool");
     if (depth >= depth_max) return in.refuse();
     in.nested([&](In& inner) {
-        auto take_if_there = [&](auto& field) {
+        [[maybe_unused]] auto take_if_there = [&](auto& field) {
             if (inner.has_more()) codec::take(inner, field, depth + 1);
         };
-        detail::with_fields(value, [&](auto&... field) { (take_if_there(field), ...); });
+        if constexpr (!has_bit_field<T>)
+            codec::with_members(value, [&](auto&... field) { (take_if_there(field), ...); });
     });
 }
 
 template <class T, class In>
 void take(In& in, T& value, [[maybe_unused]] int depth) {
-    if constexpr (EncodesItself<T>) {
+    constexpr Kind kind = kind_of<T>;
+    if constexpr (kind == Kind::custom) {
         std::optional<T> decoded = detail::decode_by_user<T>(in.bytes());
         if (!decoded) return in.refuse();
         value = std::move(*decoded);
-    } else if constexpr (Scalar<T>) {
+    } else if constexpr (kind == Kind::number) {
         std::uint64_t number = in.number();
         value = from_number<T>(number);
         if (codec::to_number(value) != number) in.refuse();  // It does not fit.
-    } else if constexpr (std::is_same_v<T, std::string>) {
+    } else if constexpr (kind == Kind::string) {
         value = std::string(in.bytes());  // Assigning would grow it, which costs more.
-    } else if constexpr (is_a<T, std::chrono::duration>) {
-        typename T::rep count{};
-        codec::take(in, count, depth);
-        value = T(count);
-    } else if constexpr (is_a<T, std::chrono::time_point>) {
-        typename T::duration since{};
-        codec::take(in, since, depth);
-        value = T(since);
-    } else if constexpr (is_a<T, std::optional>) {
+    } else if constexpr (kind == Kind::time) {
+        typename T::rep ticks{};
+        codec::take(in, ticks, depth);
+        value = T(std::chrono::duration<typename T::rep, typename T::period>(ticks));
+    } else if constexpr (kind == Kind::optional) {
         value.reset();
         using Held = typename T::value_type;
         if (in.number_below(2) == 1)
             detail::with_blank<Held>(
                 [&](Held& blank) { codec::take(in, value.emplace(std::move(blank)), depth); });
-    } else if constexpr (is_a<T, std::variant>) {
+    } else if constexpr (Expected<T>) {
+        codec::take_expected(in, value, depth);
+    } else if constexpr (kind == Kind::variant) {
         codec::take_variant(in, in.number(), value, depth);
-    } else if constexpr (Container<T>) {
+    } else if constexpr (kind == Kind::container) {
         codec::take_container(in, value, depth);
-    } else if constexpr (Tuple<T>) {
+    } else if constexpr (kind == Kind::array || kind == Kind::tuple) {
         if (in.number() != std::tuple_size_v<T>) return in.refuse();
-        if constexpr (requires { value.size(); })
+        if constexpr (kind == Kind::array)
             for (auto& item : value) codec::take(in, item, depth);
         else
-            std::apply([&](auto&... item) { (codec::take(in, item, depth), ...); }, value);
-    } else {
+            codec::with_members(value, [&](auto&... item) { (codec::take(in, item, depth), ...); });
+    } else if constexpr (kind == Kind::plain_struct) {
         codec::take_struct(in, value, depth);
+    } else {
+        refuse_unsupported<T>();
     }
 }
 
@@ -335,25 +318,20 @@ bool decode_into(T& value, std::string_view bytes) {
 }
 
 template <class T>
-concept IntegerOrString =
-    !codec::EncodesItself<T> && (std::is_integral_v<T> || std::is_same_v<T, std::string>);
+concept IntegerOrString = codec::kind_of<T>
+== codec::Kind::string || (codec::kind_of<T> == codec::Kind::number && std::is_integral_v<T>);
 
-struct AreIntegersOrStrings {
-    template <class... Fields>
-    auto operator()(Fields&...) const {
-        return std::bool_constant<(IntegerOrString<Fields> && ...)>();
-    }
-};
+template <class... Fields>
+constexpr bool are_integers_or_strings(codec::TypeList<Fields...>) {
+    return sizeof...(Fields) > 0 && (IntegerOrString<Fields> && ...);
+}
 
 /// True for an integer, a string, and a plain struct of those. Whatever was written for such a type
 /// can be read again.
 template <class T>
 constexpr bool always_decodes() {
-    if constexpr (codec::EncodesItself<T> || codec::Container<T> || codec::Tuple<T> ||
-                  !std::is_aggregate_v<T> || std::is_empty_v<T>)
-        return IntegerOrString<T>;
-    else
-        return decltype(detail::with_fields(std::declval<T&>(), AreIntegersOrStrings()))::value;
+    return IntegerOrString<T> || (codec::kind_of<T> == codec::Kind::plain_struct &&
+                                  detail::are_integers_or_strings(codec::Parts<T>()));
 }
 
 /// For bytes that were written for a T.

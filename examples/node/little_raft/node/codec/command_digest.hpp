@@ -45,7 +45,7 @@ class CommandDigest {
     /// Digests a value that the codec reads into a blank T.
     template <class T>
     std::uint64_t of_item(const T& value, int depth) {
-        if constexpr (MemberDefaults::is_read_in_place<T>())
+        if constexpr (codec::ReadInPlace<T>)
             return of_value(value, *detail::default_of<T>(), depth);
         else
             return of_value(value, value, depth);
@@ -55,28 +55,26 @@ class CommandDigest {
     template <class T>
     std::uint64_t of_value(const T& value, [[maybe_unused]] const T& initial,
                            [[maybe_unused]] int depth) {
+        using codec::Kind;
+        constexpr Kind kind = codec::kind_of<T>;
         Digest digest;
         if constexpr (WrittenAsIs<T>) {
             digest.add_mixed_bytes(value);
-        } else if constexpr (codec::EncodesItself<T> || codec::Scalar<T> ||
-                             codec::is_a<T, std::chrono::duration> ||
-                             codec::is_a<T, std::chrono::time_point>) {
-            is_partial_ |= digest.add(value).is_partial;
-        } else if constexpr (codec::is_a<T, std::optional>) {
-            if (value) digest.add_number(of_item(*value, depth));
-        } else if constexpr (codec::is_a<T, std::variant>) {
-            digest.add_number(value.index());
-            std::visit([&](const auto& held) { digest.add_number(of_item(held, depth)); }, value);
-        } else if constexpr (codec::Container<T>) {
+        } else if constexpr (kind == Kind::optional || kind == Kind::variant) {
+            if constexpr (kind == Kind::variant) digest.add_number(codec::index_of(value));
+            codec::for_each_part(
+                value, [&](const auto& held) { digest.add_number(this->of_item(held, depth)); });
+        } else if constexpr (kind == Kind::container) {
             add_items(digest, value, depth);
-        } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
-            auto next_initial = std::begin(initial);
-            for (const auto& item : value)
-                digest.add_number(of_value(item, *next_initial++, depth));
-        } else if constexpr (codec::Tuple<T>) {
-            add_elements(digest, value, initial, depth);
-        } else if (std::addressof(value) != std::addressof(initial) && depth < codec::depth_max) {
-            add_fields(digest, value, initial, depth + 1);
+        } else if constexpr (kind == Kind::array || kind == Kind::tuple) {
+            codec::for_each_part(value, initial, [&](const auto& part, const auto& its_default) {
+                digest.add_number(this->of_value(part, its_default, depth));
+            });
+        } else if constexpr (kind == Kind::plain_struct) {
+            if (std::addressof(value) != std::addressof(initial) && depth < codec::depth_max)
+                add_fields(digest, value, initial, depth + 1);
+        } else {
+            is_partial_ |= digest.add(value).is_partial;
         }
         return digest.value();
     }
@@ -94,31 +92,15 @@ class CommandDigest {
         digest.add_number(sum);
     }
 
-    template <class T>
-    void add_elements(Digest& digest, const T& value, const T& initial, int depth) {
-        const auto add_all = [&](const auto&... elements) {
-            std::apply(
-                [&](const auto&... initials) {
-                    (digest.add_number(of_value(elements, initials, depth)), ...);
-                },
-                initial);
-        };
-        std::apply(add_all, value);
-    }
-
     /// Adds the fields up to the last one that differs from its default.
     template <class T>
     void add_fields(Digest& digest, const T& value, const T& initial, int depth) {
         Digest so_far;
-        [[maybe_unused]] const auto add = [&](const auto& field, const auto& its_default) {
+        codec::for_each_part(value, initial, [&](const auto& field, const auto& its_default) {
             const std::uint64_t of_field = of_value(field, its_default, depth);
             so_far.add_number(of_field);
             if (of_field != CommandDigest().of_value(its_default, its_default, depth))
                 digest = so_far;
-        };
-        detail::with_fields(value, [&](const auto&... fields) {
-            detail::with_fields(initial,
-                                [&](const auto&... defaults) { (add(fields, defaults), ...); });
         });
     }
 

@@ -64,35 +64,34 @@ class Digest {
 
     template <class T>
     Digest& add(const T& value, [[maybe_unused]] int depth = 0) {
+        using codec::Kind;
+        constexpr Kind kind = codec::kind_of<T>;
         [[maybe_unused]] const auto add_all = [&](const auto&... part) {
             (add(part, depth + 1), ...);
         };
         if constexpr (WrittenAsIs<T>) {
             add_bytes(value);
             if (steps_ && std::string_view(value).size() >= Steps::large_string) steps_->on_step();
-        } else if constexpr (codec::EncodesItself<T>) {
+        } else if constexpr (kind == Kind::custom) {
             is_partial = true;
         } else if constexpr (std::is_floating_point_v<T>) {
             add_number(std::isnan(value) ? 1 : codec::to_number(value));
-        } else if constexpr (codec::Scalar<T>) {
+        } else if constexpr (kind == Kind::number) {
             add_number(codec::to_number(value));
-        } else if constexpr (codec::is_a<T, std::chrono::duration>) {
-            add(value.count());
-        } else if constexpr (codec::is_a<T, std::chrono::time_point>) {
-            add(value.time_since_epoch());
-        } else if constexpr (codec::is_a<T, std::optional>) {
+        } else if constexpr (kind == Kind::time) {
+            add(codec::ticks_of(value));
+        } else if constexpr (kind == Kind::optional) {
             add_number(value.has_value());
             if (value) add(*value, depth);
-        } else if constexpr (codec::is_a<T, std::variant>) {
-            add_number(value.index());
-            std::visit(add_all, value);
-        } else if constexpr (codec::Container<T> ||
-                             (codec::Tuple<T> && requires { value.size(); })) {
+        } else if constexpr (kind == Kind::variant) {
+            add_number(codec::index_of(value));
+            codec::with_held(value, add_all);
+        } else if constexpr (kind == Kind::container || kind == Kind::array) {
             add_items(value, depth);
-        } else if constexpr (codec::Tuple<T>) {
-            std::apply(add_all, value);
-        } else if (depth < depth_max) {
-            detail::with_fields(value, add_all);
+        } else if constexpr (kind == Kind::unsupported) {
+            codec::refuse_unsupported<T>();
+        } else if (kind == Kind::tuple || depth < depth_max) {
+            codec::with_members(value, add_all);
         } else {
             is_partial = true;
         }

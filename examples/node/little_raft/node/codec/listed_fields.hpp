@@ -5,7 +5,7 @@
 #ifndef LITTLE_RAFT_NODE_LISTED_FIELDS_HPP
 #define LITTLE_RAFT_NODE_LISTED_FIELDS_HPP
 
-#include "codec.hpp"
+#include "type_search.hpp"
 
 namespace little_raft {
 
@@ -16,49 +16,20 @@ struct RaftFieldsCodec;
 
 namespace node::detail {
 
-/// Whether codec::put compiles for a type; the cases are in the same order as there. Outer are the
-/// types that contain it, which ends the search in a recursive type.
-template <class... Outer>
-struct Encodable {
-    template <class T>
-    static constexpr bool check() {
-        using codec::is_a;
-        using Inner = Encodable<T, Outer...>;
-        if constexpr (WrittenAsIs<T> || codec::EncodesItself<T> || codec::Scalar<T> ||
-                      is_a<T, std::chrono::duration> || is_a<T, std::chrono::time_point> ||
-                      (std::is_same_v<T, Outer> || ...))
-            return true;
-        else if constexpr (is_a<T, std::variant>)
-            return Inner::check_alternatives(static_cast<T*>(nullptr));
-        else if constexpr (is_a<T, std::optional> || codec::Container<T> ||
-                           (codec::Tuple<T> && requires(T array) { array.size(); }))
-            return Inner::template check_all<typename T::value_type>();
-        else if constexpr (codec::Tuple<T>)
-            return decltype(std::apply(Inner(), std::declval<T&>()))::value;
-        else if constexpr (is_reflectable<T>())
-            return decltype(detail::with_fields(std::declval<T&>(), Inner()))::value;
-        else
-            return std::is_aggregate_v<T> && std::is_empty_v<T>;
-    }
-
-    template <class... Parts>
-    static constexpr bool check_all() {
-        return (check<std::remove_const_t<Parts>>() && ...);
-    }
-    template <class... Alternatives>
-    static constexpr bool check_alternatives(std::variant<Alternatives...>*) {
-        return check_all<Alternatives...>();
-    }
-    template <class... Parts>
-    auto operator()(Parts&...) const {
-        return std::bool_constant<check_all<Parts...>()>();
-    }
+/// Safety: this set of types must not shrink when the codec learns a type, such as std::expected,
+/// because that would change the format of a type that contains it.
+template <class T>
+struct NeedsListedFields : std::bool_constant<codec::kind_of<T> == codec::Kind::unsupported ||
+                                              (codec::Expected<T> && !codec::EncodesItself<T>)> {};
+template <class T>
+requires(codec::kind_of<T> == codec::Kind::plain_struct &&
+         !std::is_empty_v<T>) struct NeedsListedFields<T> : std::bool_constant<HasOpaqueBase<T>> {
 };
 
 /// Without little_raft_encoding.hpp this is false, and the node's codec reports what the type
 /// lacks.
 template <class T>
-concept UsesListedFields = !Encodable<>::check<T>() && requires {
+concept UsesListedFields = has_part<NeedsListedFields, T>() && requires {
     sizeof(RaftFieldsCodec<T>);
 };
 

@@ -33,40 +33,25 @@ class MemberDefaults {
     /// Records the defaults of all structs within a value into which the codec reads.
     template <class T>
     void add([[maybe_unused]] const T& value) {
-        [[maybe_unused]] const auto add_all = [&](const auto&... part) { (add(part), ...); };
-        if constexpr (!is_read_in_place<T>()) {
-            return;
-        } else if constexpr (codec::Tuple<T> && requires { value.size(); }) {
-            for (const auto& item : value) add(item);
-        } else if constexpr (codec::Tuple<T>) {
-            std::apply(add_all, value);
-        } else {
-            detail::with_fields(value, [&](const auto&... member) {
+        if constexpr (codec::kind_of<T> == codec::Kind::plain_struct)
+            codec::with_members(value, [this](const auto&... member) {
                 merge(&type_tag<T>, {Digest().add(member).value()...});
-                add_all(member...);
             });
-        }
+        if constexpr (codec::ReadInPlace<T>)
+            codec::for_each_part(value, [this](const auto& part) { this->add(part); });
     }
 
     /// Records the defaults for a T that the codec constructs before it reads.
     template <class T>
     void add_blank() {
-        if constexpr (is_read_in_place<T>())
-            if constexpr (std::is_default_constructible_v<T>) add(*std::make_unique<T>());
+        if constexpr (codec::ReadInPlace<T> && std::is_default_constructible_v<T>)
+            add(*std::make_unique<T>());
     }
 
     /// Returns a digest for each member, or nothing unless the type with this tag is a struct.
     std::vector<std::uint64_t> of(const char* tag) const {
         const auto found = digests_.find(tag);
         return found == digests_.end() ? std::vector<std::uint64_t>() : found->second;
-    }
-
-    template <class T>
-    static constexpr bool is_read_in_place() {
-        if constexpr (codec::EncodesItself<T> || codec::Container<T>)
-            return false;
-        else
-            return codec::Tuple<T> || (std::is_aggregate_v<T> && !std::is_empty_v<T>);
     }
 
  private:

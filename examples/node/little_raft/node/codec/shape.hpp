@@ -1,4 +1,4 @@
-// The shape of a type: all that decides what its bytes mean. It follows codec::put case by case.
+// The shape of a type: all that decides what its bytes mean.
 #ifndef LITTLE_RAFT_NODE_SHAPE_HPP
 #define LITTLE_RAFT_NODE_SHAPE_HPP
 
@@ -112,7 +112,7 @@ class ShapeBuilder {
     template <class T>
     static DescribedType type_of() {
         ShapeBuilder builder;
-        builder.add_blank<T>();
+        builder.add_blank<std::remove_cv_t<T>>();
         return builder.finish();
     }
     /// Describes a type that is read into `initial`, which therefore supplies the defaults.
@@ -125,15 +125,6 @@ class ShapeBuilder {
     }
 
  private:
-    template <class... T>
-    struct Types {};
-    struct ListTypes {
-        template <class... T>
-        Types<T...> operator()(const T&...) const {
-            return {};
-        }
-    };
-
     DescribedType finish() {
         for (const auto& [tag, place] : places_) type_.details[place].defaults = defaults_.of(tag);
         return std::move(type_);
@@ -145,16 +136,12 @@ class ShapeBuilder {
         const auto [place, is_new] =
             places_.emplace(&type_tag<T>, static_cast<std::uint32_t>(type_.shape.size()));
         if (is_new) {
-            type_.shape.emplace_back();
-            type_.details.push_back(details_of<std::remove_cv_t<T>>());
-            ShapePart part = describe<std::remove_cv_t<T>>();
-            type_.shape[place->second] = std::move(part);
+            type_.shape.push_back(describe<T>());
+            type_.details.push_back(details_of<T>());
+            std::vector<std::uint32_t> children = add_parts<T>(codec::Parts<T>());
+            type_.shape[place->second].children = std::move(children);
         }
         return place->second;
-    }
-    template <template <class...> class List, class... T>
-    std::vector<std::uint32_t> add_all(std::type_identity<List<T...>>) {
-        return {add<T>()...};
     }
     /// Adds a part that the codec constructs anew before it reads the part.
     template <class T>
@@ -162,42 +149,41 @@ class ShapeBuilder {
         defaults_.add_blank<T>();
         return add<T>();
     }
-    template <class... T>
-    std::vector<std::uint32_t> add_alternatives(std::type_identity<std::variant<T...>>) {
-        return {add_blank<T>()...};
+    template <class T, class... Part>
+    std::vector<std::uint32_t> add_parts(codec::TypeList<Part...>) {
+        if constexpr (codec::ReadInPlace<T>)
+            return {add<Part>()...};
+        else
+            return {add_blank<Part>()...};
     }
 
+    /// The result lacks the children.
     template <class T>
-    ShapePart describe() {
-        if constexpr (codec::EncodesItself<T>) {
+    static ShapePart describe() {
+        using codec::Kind;
+        constexpr Kind kind = codec::kind_of<T>;
+        if constexpr (kind == Kind::custom) {
             return named<T>({ShapePart::encoded_by_user});
         } else if constexpr (std::is_enum_v<T>) {
             return named<T>(describe<std::underlying_type_t<T>>(), enumerator_names<T>());
         } else if constexpr (std::is_floating_point_v<T>) {
             return {ShapePart::floating_point};
-        } else if constexpr (std::is_integral_v<T>) {
+        } else if constexpr (kind == Kind::number) {
             constexpr bool has_sign = std::is_signed_v<T> && !std::is_same_v<T, char>;
             return {has_sign ? ShapePart::signed_number : ShapePart::unsigned_number};
-        } else if constexpr (std::is_same_v<T, std::string>) {
+        } else if constexpr (kind == Kind::string) {
             return {ShapePart::string};
-        } else if constexpr (codec::is_a<T, std::chrono::duration> ||
-                             codec::is_a<T, std::chrono::time_point>) {
+        } else if constexpr (kind == Kind::time) {
             return describe_time<T>();
-        } else if constexpr (codec::is_a<T, std::optional>) {
-            return {ShapePart::optional, {add_blank<typename T::value_type>()}};
-        } else if constexpr (codec::is_a<T, std::variant>) {
-            return {ShapePart::variant, add_alternatives(std::type_identity<T>())};
-        } else if constexpr (codec::Container<T>) {
-            return {container_kind<T>(), {add_blank<decltype(codec::blank_item<T>())>()}};
-        } else if constexpr (codec::Tuple<T> && requires(const T& value) { value.size(); }) {
-            return {ShapePart::array, {add<typename T::value_type>()}, std::tuple_size_v<T>};
-        } else if constexpr (codec::Tuple<T>) {
-            using Items = decltype(std::apply(ListTypes(), std::declval<T&>()));
-            return {ShapePart::tuple, add_all(std::type_identity<Items>()), std::tuple_size_v<T>};
-        } else if constexpr (std::is_aggregate_v<T> && !std::is_empty_v<T>) {
-            using Members = decltype(detail::with_fields(std::declval<T&>(), ListTypes()));
-            return named<T>({ShapePart::plain_struct, add_all(std::type_identity<Members>())},
-                            field_names<T>());
+        } else if constexpr (kind == Kind::optional || kind == Kind::variant) {
+            return {kind == Kind::optional ? ShapePart::optional : ShapePart::variant};
+        } else if constexpr (kind == Kind::container) {
+            return {container_kind<T>()};
+        } else if constexpr (kind == Kind::array || kind == Kind::tuple) {
+            return {.kind = kind == Kind::array ? ShapePart::array : ShapePart::tuple,
+                    .length = std::tuple_size_v<T>};
+        } else if constexpr (kind == Kind::plain_struct && !std::is_empty_v<T>) {
+            return named<T>({ShapePart::plain_struct}, field_names<T>());
         } else {
             return named<T>({ShapePart::plain_struct});
         }
@@ -206,56 +192,51 @@ class ShapeBuilder {
     /// The result lacks the defaults, which finish() adds.
     template <class T>
     static PartDetails details_of() {
-        if constexpr (codec::EncodesItself<T> || codec::Tuple<T>) {
-            return {};
-        } else if constexpr (std::is_enum_v<T>) {
-            return {.bits = details_of<std::underlying_type_t<T>>().bits,
-                    .enumerators = enumerators_of<T>()};
-        } else if constexpr (std::is_arithmetic_v<T>) {
-            return {.bits = std::is_same_v<T, bool> ? 1 : 8 * sizeof(T)};
-        } else if constexpr (codec::is_a<T, std::chrono::duration> ||
-                             codec::is_a<T, std::chrono::time_point>) {
+        constexpr codec::Kind kind = codec::kind_of<T>;
+        if constexpr (kind == codec::Kind::time)
             return details_of<typename T::rep>();
-        } else if constexpr (codec::Container<T>) {
-            constexpr bool has_keys = requires { typename T::key_type; };
-            return {.has_keys = has_keys};
-        } else {
-            return {};
-        }
+        else if constexpr (kind != codec::Kind::number)
+            return {.has_keys = kind == codec::Kind::container && requires {typename T::key_type;
     }
-
-    template <class T>
-    ShapePart describe_time() {
-        ShapePart part = describe<typename T::rep>();
-        part.unit = std::to_string(T::period::num) + "/" + std::to_string(T::period::den) + " s";
-        if constexpr (requires { typename T::clock; }) {
-            if (std::is_same_v<typename T::clock, std::chrono::system_clock>) part.clock = "system";
-            if (std::is_same_v<typename T::clock, std::chrono::steady_clock>) part.clock = "steady";
-        }
-        return part;
-    }
-
-    template <class T>
-    static ShapePart::Kind container_kind() {
-        constexpr bool has_unique_keys = requires(T & all, typename T::value_type item) {
-            all.insert(std::move(item)).second;
-        };
-        constexpr bool has_values = requires { typename T::mapped_type; };
-        if (!has_unique_keys) return ShapePart::sequence;
-        return has_values ? ShapePart::map : ShapePart::set;
-    }
-
-    template <class T>
-    static ShapePart named(ShapePart part, std::vector<std::string> inner_names = {}) {
-        part.name = type_name<T>();
-        part.inner_names = std::move(inner_names);
-        return part;
-    }
-
-    DescribedType type_;
-    MemberDefaults defaults_;
-    std::map<const char*, std::uint32_t> places_;
 };
+else if constexpr (std::is_enum_v<T>) return {.bits = details_of<std::underlying_type_t<T>>().bits,
+                                              .enumerators = enumerators_of<T>()};
+else return {.bits = std::is_same_v<T, bool> ? 1 : 8 * sizeof(T)};
+}
+
+template <class T>
+static ShapePart describe_time() {
+    ShapePart part = describe<typename T::rep>();
+    part.unit = std::to_string(T::period::num) + "/" + std::to_string(T::period::den) + " s";
+    if constexpr (requires { typename T::clock; }) {
+        if (std::is_same_v<typename T::clock, std::chrono::system_clock>) part.clock = "system";
+        if (std::is_same_v<typename T::clock, std::chrono::steady_clock>) part.clock = "steady";
+    }
+    return part;
+}
+
+template <class T>
+static ShapePart::Kind container_kind() {
+    constexpr bool has_unique_keys = requires(T & all, typename T::value_type item) {
+        all.insert(std::move(item)).second;
+    };
+    constexpr bool has_values = requires { typename T::mapped_type; };
+    if (!has_unique_keys) return ShapePart::sequence;
+    return has_values ? ShapePart::map : ShapePart::set;
+}
+
+template <class T>
+static ShapePart named(ShapePart part, std::vector<std::string> inner_names = {}) {
+    part.name = type_name<T>();
+    part.inner_names = std::move(inner_names);
+    return part;
+}
+
+DescribedType type_;
+MemberDefaults defaults_;
+std::map<const char*, std::uint32_t> places_;
+}
+;
 
 }  // namespace little_raft::node::detail
 

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "loss_check.hpp"
+#include "type_search.hpp"
 
 namespace little_raft::node::detail {
 
@@ -57,37 +58,33 @@ class TypeUsage {
         if (has_new_use(value)) add(bytes);
     }
 
-    /// Whether the value holds a part that is unused so far. T is the type at `place`. This follows
-    /// codec::put case by case.
+    /// Whether the value holds a part that is unused so far. T is the type at `place`.
     template <class T>
     bool has_new_use([[maybe_unused]] const T& value,
                      [[maybe_unused]] std::uint32_t place = 0) const {
-        [[maybe_unused]] const std::uint32_t* children = type_.shape[place].children.data();
-        if constexpr (!has_parts_to_use<T>()) {
+        using codec::Kind;
+        constexpr Kind kind = codec::kind_of<T>;
+        if constexpr (!has_part<IsRecorded, T>()) {
             return false;
         } else if constexpr (std::is_enum_v<T>) {
             const auto number = static_cast<std::uint64_t>(value);
             const auto unused = type_.details[place].enumerators & ~uses_[place].enumerators;
             return number < enumerator_limit && (unused >> number & 1) != 0;
-        } else if constexpr (codec::is_a<T, std::optional>) {
-            return value && has_new_use(*value, children[0]);
-        } else if constexpr (codec::is_a<T, std::variant>) {
-            auto in_held = [&](const auto& held) {
-                return has_new_use(held, children[value.index()]);
-            };
-            return value.index() >= uses_[place].children || std::visit(in_held, value);
-        } else if constexpr (has_items<T>) {
-            for (const typename T::value_type& item : value)
-                if (has_new_use(item, children[0])) return true;
-            return false;
-        } else if constexpr (codec::Tuple<T>) {
-            return std::apply(
-                [&](const auto&... item) { return (has_new_use(item, *children++) || ...); },
-                value);
-        } else {
-            return detail::with_fields(value, [&](const auto&... member) {
+        } else if constexpr (kind == Kind::plain_struct) {
+            return codec::with_members(value, [&](const auto&... member) {
                 return members_have_new_use(place, member...);
             });
+        } else {
+            const std::uint32_t* child = type_.shape[place].children.data();
+            if constexpr (kind == Kind::variant) {
+                if (codec::index_of(value) >= uses_[place].children) return true;
+                child += codec::index_of(value);
+            }
+            bool is_new = false;
+            codec::for_each_part(value, [&](const auto& part) {
+                is_new |= has_new_use(part, kind == Kind::tuple ? *child++ : *child);
+            });
+            return is_new;
         }
     }
 
@@ -116,26 +113,13 @@ class TypeUsage {
     }
 
  private:
+    /// Only these types have a Use, so the items of a container without them need no visit.
     template <class T>
-    static constexpr bool has_items = codec::Container<T> ||
-                                      (codec::Tuple<T> && requires(const T& all) { all.size(); });
-
-    /// False for a type that holds no enum, variant or struct, so that its items get no visit.
-    /// `Levels` ends the search in a recursive type.
-    template <class T, int Levels = 4>
-    static constexpr bool has_parts_to_use() {
-        if constexpr (codec::EncodesItself<T> || WrittenAsIs<T>)
-            return false;
-        else if constexpr (Levels > 0 && (has_items<T> || codec::is_a<T, std::optional>))
-            return has_parts_to_use<std::remove_cv_t<typename T::value_type>, Levels - 1>();
-        else if constexpr (codec::is_a<T, std::pair>)
-            return has_parts_to_use<std::remove_cv_t<typename T::first_type>, Levels>() ||
-                   has_parts_to_use<typename T::second_type, Levels>();
-        else
-            return !std::is_arithmetic_v<T> && !std::is_empty_v<T> &&
-                   !codec::is_a<T, std::chrono::duration> &&
-                   !codec::is_a<T, std::chrono::time_point>;
-    }
+    using IsRecorded =
+        std::bool_constant<(codec::kind_of<T> == codec::Kind::number && std::is_enum_v<T>) ||
+                           (codec::kind_of<T> == codec::Kind::plain_struct &&
+                            !std::is_empty_v<T>) ||
+                           codec::kind_of<T> == codec::Kind::variant>;
 
     /// A member that is unused so far becomes used when it may differ from its default.
     bool members_have_new_use(std::uint32_t place, const auto&... members) const {

@@ -5,35 +5,19 @@
 
 #include <set>
 
-#include "../codec/reflection.hpp"
 #include "json_reading.hpp"
 
 namespace little_raft::node::detail::web {
 
-template <class... Types>
-struct TypeList {};
+using codec::TypeList;
 
-template <class... Held>
-constexpr TypeList<Held...> held_types(std::type_identity<std::variant<Held...>>) {
-    return {};
-}
-
-/// Returns the types in an optional, a variant, a container or a tuple.
+/// The types in an optional, a variant, a container or a tuple. A struct lists its own fields.
 template <class T>
-constexpr auto item_types() {
-    if constexpr (is_a<T, std::optional>)
-        return TypeList<typename T::value_type>();
-    else if constexpr (is_a<T, std::variant>)
-        return web::held_types(std::type_identity<T>());
-    else if constexpr (JsonList<T> || (codec::Tuple<T> && std::ranges::range<T>))
-        return TypeList<typename ItemOf<T>::Type>();
-    else if constexpr (codec::Tuple<T>)
-        return []<std::size_t... Index>(std::index_sequence<Index...>) {
-            return TypeList<std::tuple_element_t<Index, T>...>();
-        }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
-    else return TypeList<>();
-}
+using JsonItems =
+    decltype(codec::list_parts < T,
+             codec::structure_of<T> == codec::Kind::plain_struct || std::same_as<T, json>
+                 ? codec::Kind::unsupported
+                 : codec::structure_of < T >> ());
 
 /// Whether T has a caller field at any depth, listed or not. `Outer` ends the recursion.
 template <class T, class... Outer>
@@ -55,7 +39,7 @@ void to_json(Json&, MemberWithCaller<Types...>) = delete;
 
 template <class... Outer, class... Items>
 constexpr bool any_holds_caller(TypeList<Items...>) {
-    return (holds_caller<std::remove_cv_t<Items>, Outer...>() || ...);
+    return (holds_caller<Items, Outer...>() || ...);
 }
 
 template <class T, class... Outer>
@@ -64,10 +48,10 @@ constexpr bool holds_caller() {
         return false;
     else if constexpr (HasCallerField<T>)
         return true;
-    else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>)
+    else if constexpr (std::same_as<JsonItems<T>, TypeList<>>)
         return count_fields_accepting<T, MemberWithCaller<T, Outer...>>() > 0;
     else
-        return web::any_holds_caller<T, Outer...>(item_types<T>());
+        return web::any_holds_caller<T, Outer...>(JsonItems<T>());
 }
 
 /// Whether the enum has several enumerators, but a client can also send a number without one. The
@@ -108,10 +92,10 @@ class ArgumentSearch {
                 this->visit<Field>();
             });
             if (unlisted > 0) report_hidden_caller(name_of<T>());
-        } else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>) {
+        } else if constexpr (std::same_as<JsonItems<T>, TypeList<>>) {
             if (holds_caller<T>()) report_hidden_caller(name_of<T>());  // It has its own from_json.
         } else {
-            visit_all(item_types<T>());
+            visit_all(JsonItems<T>());
         }
     }
 
@@ -123,7 +107,7 @@ class ArgumentSearch {
 
     template <class... Items>
     void visit_all(TypeList<Items...>) {
-        (visit<std::remove_cv_t<Items>>(), ...);
+        (visit<Items>(), ...);
     }
 
     std::set<const void*> seen_;

@@ -191,16 +191,6 @@ bool read_value(const json& from, std::variant<Types...>& value, const Place& pl
     place.refuse("does not match any alternative" + (forms.empty() ? "" : ", such as" + forms));
 }
 
-template <class T>
-struct ItemOf {
-    using Type = typename T::value_type;
-};
-template <class T>
-requires requires { typename T::mapped_type; }
-struct ItemOf<T> {
-    using Type = std::pair<typename T::key_type, typename T::mapped_type>;
-};
-
 /// A key is read like a parameter of a URL. The usual spellings need no parser.
 template <class Key>
 bool read_key(const std::string& text, Key& key, const Place& place) {
@@ -230,7 +220,7 @@ bool read_value(const json& from, T& value, const Place& of_list) {
     for (auto given = from.begin(); given != from.end(); ++given) {
         const std::size_t count = value.size();
         const Place inner = JsonMap<T> ? Place{&place, given.key()} : Place{&place, {}, count};
-        typename ItemOf<T>::Type item{};
+        codec::Item<T> item{};
         if constexpr (JsonMap<T>) {
             if (!web::read_key(given.key(), item.first, inner) ||
                 !web::read_json(*given, item.second, inner))

@@ -119,8 +119,8 @@ class Schemas {
                              &Schemas::of_struct<T>);
         } else if constexpr (is_a<T, std::optional>) {
             return union_of({of<typename T::value_type>(), of_type("null")});
-        } else if constexpr (is_a<T, std::variant>) {
-            return of_variant(std::type_identity<T>());
+        } else if constexpr (JsonVariant<T>) {
+            return of_variant(codec::PartsInMemory<T>());
         } else if constexpr (WallClockTime<T>) {
             return {{"type", "string"}, {"format", "date-time"}};
         } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -168,7 +168,7 @@ class Schemas {
     }
 
     template <class... Types>
-    json of_variant(std::type_identity<std::variant<Types...>>) {
+    json of_variant(codec::TypeList<Types...>) {
         json::array_t all;
         (all.push_back(JsonStruct<Types> ? wrapped(name_of<Types>(), of<Types>()) : of<Types>()),
          ...);
@@ -201,13 +201,13 @@ class Schemas {
         if constexpr (std::ranges::range<T>)
             schema["items"] = of<std::ranges::range_value_t<T>>();
         else
-            add_items<T>(schema, std::make_index_sequence<std::tuple_size_v<T>>());
+            add_items(schema, codec::PartsInMemory<T>());
         return schema;
     }
 
-    template <class T, std::size_t... Index>
-    void add_items([[maybe_unused]] json& schema, std::index_sequence<Index...>) {
-        (schema["prefixItems"].push_back(of<std::tuple_element_t<Index, T>>()), ...);
+    template <class... Items>
+    void add_items([[maybe_unused]] json& schema, codec::TypeList<Items...>) {
+        (schema["prefixItems"].push_back(of<Items>()), ...);
     }
 
     /// A user's own conversion may take and give anything.

@@ -43,6 +43,10 @@ concept JsonMap = requires {
 &&(std::same_as<typename T::key_type, std::string> || std::integral<typename T::key_type>);
 template <class T>
 concept JsonList = !std::same_as<T, json> && !std::same_as<T, std::string> && codec::Container<T>;
+/// A std::expected counts, unless the user has written a conversion for it.
+template <class T>
+concept JsonVariant = is_a<T, std::variant> ||
+    (codec::Expected<T> && !std::is_constructible_v<json, const T&>);
 template <class T>
 concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::duration>>;
 template <class T>
@@ -113,8 +117,8 @@ json write_json([[maybe_unused]] const T& value) {
         to = web::write_struct(value);
     } else if constexpr (is_a<T, std::optional>) {
         if (value) to = web::write_json(*value);
-    } else if constexpr (is_a<T, std::variant>) {
-        to = std::visit([](const auto& held) { return web::write_alternative(held); }, value);
+    } else if constexpr (JsonVariant<T>) {
+        to = codec::with_held(value, [](const auto& held) { return web::write_alternative(held); });
     } else if constexpr (WallClockTime<T>) {
         to = Timestamp::of(value.time_since_epoch()).text();
     } else if constexpr (is_a<T, std::chrono::duration>) {

@@ -23,8 +23,8 @@ std::size_t bytes_in([[maybe_unused]] const T& value) {
         if (value.is_object()) add(value.template get_ref<const json::object_t&>());
     } else if constexpr (is_a<T, std::optional>) {
         if (value) add(*value);
-    } else if constexpr (is_a<T, std::variant>) {
-        std::visit(add, value);
+    } else if constexpr (JsonVariant<T>) {
+        codec::with_held(value, add);
     } else if constexpr (JsonMap<T> || JsonList<T>) {
         for (const auto& item : value) add(item);
     } else if constexpr (codec::Tuple<T>) {

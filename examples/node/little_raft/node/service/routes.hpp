@@ -82,21 +82,6 @@ std::optional<std::vector<std::string>> field_names() {
     return names;
 }
 
-/// Unwraps variants and optionals, so that the held value chooses the status.
-template <class T>
-Reply reply_with(const T& value) {
-    if constexpr (is_a<T, std::variant>)
-        return std::visit([](const auto& held) { return web::reply_with(held); }, value);
-    else if constexpr (is_a<T, std::optional>)
-        return value ? web::reply_with(*value) : Reply{};
-    else if constexpr (requires { value.http_status(); })
-        return {web::write_json(value), static_cast<int>(value.http_status()), name_of<T>()};
-    else if constexpr (requires { value.http_status; })
-        return {web::write_json(value), static_cast<int>(value.http_status), name_of<T>()};
-    else
-        return {web::write_json(value)};
-}
-
 template <class T>
 concept ChoosesStatus = requires(const T& value) {
     value.http_status();
@@ -107,15 +92,40 @@ concept HasFixedStatus = std::is_pointer_v<decltype(&T::http_status)> && require
     typename std::integral_constant<int, static_cast<int>(T::http_status)>;
 };
 
+template <class T>
+constexpr bool always_chooses_status = ChoosesStatus<T>;
+template <class... Types>
+constexpr bool always_chooses_status<std::variant<Types...>> = (always_chooses_status<Types> &&
+                                                                ...);
+
+/// Unwraps variants and optionals, so that the held value chooses the status.
+template <class T>
+Reply reply_with(const T& value) {
+    if constexpr (JsonVariant<T> && codec::Expected<T>)
+        static_assert(always_chooses_status<typename T::error_type>,
+                      "little_raft: the error type of a std::expected needs a member http_status, "
+                      "or clients would get the error with the status 200");
+    if constexpr (JsonVariant<T>)
+        return codec::with_held(value, [](const auto& held) { return web::reply_with(held); });
+    else if constexpr (is_a<T, std::optional>)
+        return value ? web::reply_with(*value) : Reply{};
+    else if constexpr (requires { value.http_status(); })
+        return {web::write_json(value), static_cast<int>(value.http_status()), name_of<T>()};
+    else if constexpr (requires { value.http_status; })
+        return {web::write_json(value), static_cast<int>(value.http_status), name_of<T>()};
+    else
+        return {web::write_json(value)};
+}
+
 /// The cases follow those of reply_with.
 template <class Qualified, class T = std::remove_cv_t<Qualified>>
 void describe_results([[maybe_unused]] Schemas& schemas, ResultSchemas& results) {
     if constexpr (std::is_void_v<T>) {
         results[200].push_back(of_type("null"));
-    } else if constexpr (is_a<T, std::variant>) {
-        [&]<class... Types>(std::type_identity<std::variant<Types...>>) {
+    } else if constexpr (JsonVariant<T>) {
+        [&]<class... Types>(TypeList<Types...>) {
             (web::describe_results<Types>(schemas, results), ...);
-        }(std::type_identity<T>());
+        }(codec::PartsInMemory<T>());
     } else if constexpr (is_a<T, std::optional>) {
         web::describe_results<std::variant<typename T::value_type, std::monostate>>(schemas,
                                                                                     results);

@@ -25,22 +25,26 @@ class Describer {
 
     template <class T>
     std::string describe(const T& value) {
-        if constexpr (codec::EncodesItself<T>) {
+        using codec::Kind;
+        constexpr Kind kind = codec::kind_of<T>;
+        if constexpr (kind == Kind::custom) {
             is_partial |= Encoded::is_partial;
             return encoded_.describe(value);
         } else if constexpr (std::is_enum_v<T>) {
             return describe(static_cast<std::underlying_type_t<T>>(value));
-        } else if constexpr (std::is_arithmetic_v<T>) {
+        } else if constexpr (kind == Kind::number) {
             return fmt::format("{}", +value);
-        } else if constexpr (std::is_same_v<T, std::string>) {
+        } else if constexpr (kind == Kind::string) {
             return '"' + printable(value, value.size()) + '"';
-        } else if constexpr (codec::is_a<T, std::chrono::duration>) {
-            return describe(value.count());
-        } else if constexpr (codec::is_a<T, std::chrono::time_point>) {
-            return describe(value.time_since_epoch());
-        } else if constexpr (codec::is_a<T, std::optional>) {
+        } else if constexpr (kind == Kind::time) {
+            return describe(codec::ticks_of(value));
+        } else if constexpr (kind == Kind::optional) {
             return value ? join({describe(*value)}) : "none";
-        } else if constexpr (codec::is_a<T, std::variant>) {
+        } else if constexpr (codec::Expected<T>) {
+            return (value ? "value " : "error ") +
+                   codec::with_held(value,
+                                    [this](const auto& held) { return this->describe(held); });
+        } else if constexpr (kind == Kind::variant) {
             return testing::value_detail::name_of_held(value) + ' ' +
                    std::visit([this](const auto& held) { return this->describe(held); }, value);
         } else if constexpr (requires {
