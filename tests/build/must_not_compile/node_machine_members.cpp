@@ -78,6 +78,7 @@ struct Versioned {
     void apply(int);
     EITHER(static constexpr, ) int node_version = 2;
     EITHER(static constexpr, ) int node_version_min = 1;
+    void on_node_upgrade(const NodeApplyContext&);
 };
 
 struct Migrating {
@@ -92,6 +93,7 @@ struct Numbered {
     using Command = int;
     void apply(int);
     static constexpr std::uint64_t node_version = EITHER(2, Version);
+    void on_node_upgrade(const NodeApplyContext&);
 };
 
 void use_versions(Versioned& versioned, Migrating& migrating, Numbered<0>& zero,

@@ -39,15 +39,6 @@ struct WordsOnDisk : Journal {
     }
 };
 
-struct HasDataMemberOfThatName {
-    std::uint64_t node_version = 7;
-};
-struct ForgetsStatic {
-    const int node_version = 2;
-};
-static_assert(!node::detail::DeclaresVersion<HasDataMemberOfThatName>);
-static_assert(node::detail::DeclaresVersion<ForgetsStatic>);
-
 bool has(std::string_view text, const char* part) { return text.find(part) != text.npos; }
 
 /// Replicas 1 to `count`, which a test starts and stops one by one.

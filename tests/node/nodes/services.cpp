@@ -1,5 +1,4 @@
 // What a Node offers beyond commands and reads: time, timers, leader work, watches and keys.
-#include <any>
 
 #include "tests/node/fixtures/nodes.hpp"
 
@@ -265,18 +264,6 @@ TEST_CASE("services_machine_that_cannot_be_moved") {
     Node<Pinned> node(sole_voter(scratch), std::in_place, 5);
     CHECK(node.submit(2).get() == 7);
     CHECK_THROWS_WITH(node.verify().get(), doctest::Contains("node_digest"));
-}
-
-TEST_CASE("services_leave_earlier_members_alone") {
-    struct Earlier {
-        using Command = int;
-        int apply(Command) { return 1; }
-        int next_timer() const { return 0; }
-        void on_timer(std::any) {}
-    };
-    static_assert(!node::detail::HasTimers<Earlier> && !node::detail::TakesContext<Earlier>);
-    Earlier machine;
-    CHECK(!node::detail::service_of(machine).needs_time());
 }
 
 TEST_CASE("services_take_empty_braces_for_the_defaults") {

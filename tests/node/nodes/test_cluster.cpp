@@ -12,6 +12,7 @@ struct Versioned {
     static constexpr std::uint64_t node_version = 3;
     using Command = int;
     std::uint64_t apply(int, const NodeApplyContext& context) { return context.version; }
+    void on_node_upgrade(const NodeApplyContext&) {}
 };
 
 bool contains(std::future<std::vector<std::string>> read, const std::string& row) {

@@ -590,6 +590,7 @@ struct Declared {
     static constexpr std::uint64_t node_version = 2;
     using Command = New::Command;
     int apply(const Command&) { return ++sum; }
+    void on_node_upgrade(const NodeApplyContext&) {}
     int sum = 0;
 };
 

@@ -39,6 +39,7 @@ struct Retry {
 struct Queue {
     using Command = std::variant<Enqueue, Start, Done, Retry>;
     static constexpr std::uint64_t node_version = 2;
+    void on_node_upgrade(const little_raft::NodeApplyContext&) {}
 
     std::uint64_t apply(const Command& command) {
         return std::visit([this](const auto& held) { return run(held); }, command);

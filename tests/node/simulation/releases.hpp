@@ -323,6 +323,7 @@ class Reminders {
         due_.erase(due_.begin(), due_.upper_bound(context.time));
         fired_ += context.version >= 2 || mistake == Mistake::changed_effect ? 2 : 1;
     }
+    void on_node_upgrade(const NodeApplyContext&) {}
 
     void save(std::ostream& out) const {
         out << release << ' ' << fired_;
@@ -353,6 +354,7 @@ struct Tally {
         sum += mistake == Mistake::changed_effect ? 1000 : more;
         if (context.version >= 2 && mistake == Mistake::unsaved_member) ++count;
     }
+    void on_node_upgrade(const NodeApplyContext&) {}
     std::string save() const { return std::to_string(sum); }
     void load(std::string_view bytes) {
         if (mistake == Mistake::load_throws_a_number) throw 1;

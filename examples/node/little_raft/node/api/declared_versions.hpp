@@ -22,7 +22,8 @@ concept NamesVersionMin = requires {
 };
 
 template <class M>
-concept VersionIsPerObject = std::is_member_pointer_v<decltype(&M::node_version)>;
+concept NamesVersion = (requires { &M::node_version; }) ||
+                       (requires { typename std::type_identity<decltype(M::node_version)>; });
 
 template <class M>
 concept HasConstantVersion = requires {
@@ -33,16 +34,8 @@ concept HasConstantVersionMin = requires {
     typename std::integral_constant<std::uint64_t, M::node_version_min>;
 };
 
-/// Whether node_version is a number that is static or const.
 template <class M>
-concept SeemsToMeanVersion = std::is_arithmetic_v<decltype(M::node_version)> &&
-    (std::is_const_v<decltype(M::node_version)> || !VersionIsPerObject<M>);
-
-/// A machine may have had an ordinary data member or a function called node_version before that
-/// name meant anything. Such a member counts only beside the other two names.
-template <class M>
-concept DeclaresVersion =
-    HasConstantVersion<M> || SeemsToMeanVersion<M> || NamesVersionMin<M> || NamesUpgradeHook<M>;
+concept DeclaresVersion = NamesVersion<M> || NamesVersionMin<M> || NamesUpgradeHook<M>;
 
 template <class M>
 constexpr std::uint64_t declared_version() {
@@ -88,6 +81,12 @@ void add_versions(Service& service, M& machine) {
     static_assert(max < min || max - min <= node_versions_max,
                   "little_raft: node_version must be at most 1000 above node_version_min; raise it "
                   "by one in each release that needs a new version");
+    // Without an adapter, even an empty hook of an on-disk machine would have to store its
+    // position.
+    static_assert(min >= max || NamesUpgradeHook<M> || (IsOnDisk<M> && !IsOnAdapter<M>),
+                  "little_raft: a state machine that supports several versions needs a public void "
+                  "on_node_upgrade(const NodeApplyContext&). Leave it empty if there is nothing to "
+                  "migrate");
     service.version_min = min;
     service.version_max = max;
     if constexpr (NamesUpgradeHook<M>) detail::add_upgrade_hook(service, machine);

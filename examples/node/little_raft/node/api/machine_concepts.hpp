@@ -70,18 +70,13 @@ void store_position([[maybe_unused]] M& machine, [[maybe_unused]] const NodeAppl
         machine.node_store_position(context);
 }
 
-/// A machine may have had members of these names before they meant anything. It opts in by naming
-/// the context, in apply or on_timer. That counts even if it forgets the `const`.
 template <class M>
-concept NamesContextInTimer = requires(M& m, NodeApplyContext& context) {
-    m.on_timer({context});
-}
-&&!requires(M & m) { m.on_timer({NoContext{}}); };
+concept NamesOnTimer = (requires { &M::on_timer; }) || (requires(M & m) { m.on_timer(); }) ||
+                       (requires(M & m, NodeApplyContext& context) { m.on_timer(context); });
 template <class M>
-concept HasTimerMember = (requires { &M::next_timer; }) || (requires { &M::on_timer; }) ||
-                         (requires(M & m) { m.next_timer(); });
+concept NamesNextTimer = (requires { &M::next_timer; }) || (requires(M & m) { m.next_timer(); });
 template <class M>
-concept HasTimers = NamesContextInTimer<M> ||(TakesContext<M>&& HasTimerMember<M>);
+concept HasTimers = NamesOnTimer<M> || NamesNextTimer<M>;
 
 template <class M>
 constexpr auto check_timer_members() {
