@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "holds_only_elements.hpp"
-#include "reflection.hpp"
+#include "multi_index.hpp"
 
 namespace little_raft::node::detail {
 
@@ -136,7 +136,11 @@ constexpr void require_plain_container() {
     static_assert(base != 0 || !is_own_item,
                   "little_raft: this type is its own value_type, as a JSON value is. Give it a "
                   "NodeCodec");
-    static_assert(base != 0 || is_own_item,
+    static_assert(!has_second_order<T>,
+                  "little_raft: only the order of this container's first index would be saved. "
+                  "Make each other index unique, for example with a composite_key that ends with "
+                  "an id, and neither sequenced nor random_access");
+    static_assert(base != 0 || is_own_item || has_second_order<T>,
                   "little_raft: only the elements of this container would be saved. If they are "
                   "its whole state, specialize little_raft::node_holds_only_elements as true for "
                   "it. Otherwise give it a NodeCodec");
