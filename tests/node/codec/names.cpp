@@ -93,6 +93,38 @@ TEST_CASE("a_name_at_another_position_is_a_misreading") {
     CHECK(!misreading<InsertedStage, Stage>().empty());
 }
 
+TEST_CASE("a_large_or_negative_enumerator_must_not_move") {
+    enum class Large { none, lost = -128, open = 100, shipped, last = 1023 };
+    enum class Shifted { open = 100, cancelled, shipped, last = 1023 };
+    enum class Raised { none = 64 };
+    enum class Negative : std::int8_t { lost = -1 };
+    enum class Grown { none, lost = -128, open = 100, sent, returned, last = 1023 };
+    enum Unscoped { lost = -128, shipped = 404, failed };
+    CHECK(stored_enumerator_names<Large>() ==
+          Names{"none", "lost=-128", "open=100", "shipped=101", "last=1023"});
+    CHECK(misreading<Large, Shifted>().ends_with("Shifted was 101 but is now 102"));
+    CHECK(misreading<Large, Raised>().ends_with("Raised was 0 but is now 64"));
+    CHECK(misreading<Large, Negative>().ends_with("Negative was -128 but is now -1"));
+    CHECK(misreading<Large, Unscoped>().ends_with("Unscoped was 101 but is now 404"));
+    CHECK(misreading<Large, Grown>().empty());
+    CHECK(has_hidden_move<Large, Shifted>());
+    const LossCheck check(ShapeBuilder::type_of<Large>(), ShapeBuilder::type_of<Shifted>());
+    CHECK(check.find_loss(to_bytes(Large::shipped)).has_value());
+
+    Shape of_last_release = ShapeBuilder::shape_of<Large>();
+    of_last_release[0].inner_names = enumerator_names<Large>();
+    CHECK(!ShapeChange::find_misreading(of_last_release, ShapeBuilder::shape_of<Large>(), ""));
+    CHECK(!ShapeChange::find_misreading(ShapeBuilder::shape_of<Large>(), of_last_release, ""));
+}
+
+TEST_CASE("a_final_enumerator_that_moves_may_be_renamed") {
+    enum class Counted { red, count };
+    enum class Grown { red, green, count };
+    enum class Renamed { red, green, colour_count };
+    CHECK(misreading<Counted, Grown>().ends_with("just give it a new name)"));
+    CHECK(misreading<Counted, Renamed>().empty());
+}
+
 TEST_CASE("names_may_be_replaced_and_appended") {
     CHECK(misreading<Account, RenamedAndAppended>().empty());
     CHECK(misreading<RenamedAndAppended, Account>().empty());

@@ -154,12 +154,14 @@ TEST_CASE("enumerators_are_read_from_the_signatures_of_both_compilers") {
             text += ", " + number + std::to_string(value);
         return text + end;
     };
+    const auto parse = [](const std::string& text) { return parse_enumerators(text, -1, 64); };
     const std::string of_gcc = "f() [with auto ...Values = {(A<1, 2>::E)0, A<1, 2>::red7";
     const std::string of_clang = "f() [Values = <(anonymous namespace)::red, 1";
-    CHECK(parse_enumerators(signature(of_gcc, "(A<1, 2>::E)", 64, "}]")) == 0b10);
-    CHECK(parse_enumerators(signature(of_clang, "", 64, ">, more]")) == 0b01);
-    CHECK(parse_enumerators(signature("Values = <0, red", "", 63, ", last>")) == (1ULL << 63 | 2));
-    CHECK(parse_enumerators(signature(of_clang, "", 63, ">]")) == 0);
-    CHECK(parse_enumerators(signature(of_clang, "", 65, ">]")) == 0);
-    CHECK(parse_enumerators(signature("Others<red, 1", "", 64, ">")) == 0);
+    CHECK(parse(signature(of_gcc, "(A<1, 2>::E)", 64, "}]")) == Enumerators{{0, "red7"}});
+    CHECK(parse(signature(of_clang, "", 64, ">, more]")) == Enumerators{{-1, "red"}});
+    CHECK(parse(signature("Values = <0, red", "", 63, ", last>")) ==
+          Enumerators{{0, "red"}, {62, "last"}});
+    CHECK(parse(signature(of_clang, "", 63, ">]")).empty());
+    CHECK(parse(signature(of_clang, "", 65, ">]")).empty());
+    CHECK(parse(signature("Others<red, 1", "", 64, ">")).empty());
 }

@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include <any>
-#include <span>
 
 #include "little_raft/node/service/router.hpp"
 #include "order.hpp"
@@ -31,9 +30,11 @@ std::string written_again(const std::string& text) { return read_as<orders::Orde
 enum Unscoped : int { off, on };
 enum class WithGap { read = 1, write = 2, run = 4 };
 enum class Id { none };
+enum class Large { small = 100, large = 200 };
+enum class Far { first = 5000, second };
 enum class Flags { none, read, write };
 [[maybe_unused]] Flags operator|(Flags a, Flags b) {
-    return Flags{web::number_of(a) | web::number_of(b)};
+    return Flags{static_cast<int>(a) | static_cast<int>(b)};
 }
 enum class Marked { low, high };
 LITTLE_RAFT_JSON_NUMBER(Marked)
@@ -45,16 +46,16 @@ NLOHMANN_JSON_SERIALIZE_ENUM(Priority, {{normal, 10}, {urgent, 20}})
 enum class Signed : std::int8_t { lowest = -128, unknown = -1, no, yes, highest = 127 };
 enum class Byte : std::uint8_t { no, yes, highest = 255 };
 enum class Letter : char { no, yes, minus = '-', open = '{', other = 'x' };
-enum class Wide : std::int64_t { lowest = -129, no = 0, yes, highest = 256 };
+enum class Wide : std::int64_t { lowest = -129, no = 0, yes, high = 1023, highest };
 enum class Switch : bool { no, yes };
-enum class Named { no, yes, far = 1000, unlisted };
-NLOHMANN_JSON_SERIALIZE_ENUM(Named, {{Named::no, 0}, {Named::yes, 1}, {Named::far, 1000}})
+enum class Named { no, yes, far = 5000, unlisted };
+NLOHMANN_JSON_SERIALIZE_ENUM(Named, {{Named::no, 0}, {Named::yes, 1}, {Named::far, 5000}})
 enum class Phase { queued, retrying, done, unlisted };
 NLOHMANN_JSON_SERIALIZE_ENUM(Phase, {{Phase::queued, "pending"},
                                      {Phase::retrying, "pending"},
                                      {Phase::done, {{"done", true}}}})
 /// Its handwritten conversions are templates, like the macro's.
-enum class Spelled { no, yes, far = 1000 };
+enum class Spelled { no, yes, far = 5000 };
 void to_json(auto& to, Spelled value) { to = value == Spelled::far ? "far" : "near"; }
 void from_json(const auto& from, Spelled& value) {
     value = from == "far" ? Spelled::far : Spelled::no;
@@ -63,7 +64,7 @@ void from_json(const auto& from, Spelled& value) {
 template <class T>
 std::vector<int> accepted_numbers() {
     std::vector<int> accepted;
-    for (int number = -129; number <= 256; ++number)
+    for (int number = -129; number <= 1024; ++number)
         if (read_as<T>(std::to_string(number)) == std::to_string(number))
             accepted.push_back(number);
     return accepted;
@@ -149,7 +150,11 @@ bool fits_attempt(const char* text) {
     return web::read_json(web::json::parse(text), value, {.is_strict = true, .is_attempt = true});
 }
 
-static_assert(web::PointsElsewhere<std::string_view> && web::PointsElsewhere<std::span<int>>);
+struct SoldOut {
+    static constexpr int http_status = 409;
+    int left = 0;
+};
+LITTLE_RAFT_JSON(SoldOut, left)
 
 }  // namespace
 
@@ -198,23 +203,26 @@ TEST_CASE("json_errors_name_the_field") {
     }
 }
 
-TEST_CASE("json_refuses_a_number_only_for_a_list_of_choices") {
+TEST_CASE("json_refuses_a_number_without_an_enumerator_unless_the_enum_is_a_number") {
     CHECK(read_as<orders::Size>("3") == "the request body is not an enumerator of Size");
     CHECK(read_as<orders::Size>("100") == "100");
-    using Numbers = std::tuple<Unscoped, WithGap, Id, Flags, Marked>;
-    CHECK(read_as<Numbers>("[3,3,3,3,3]") == "[3,3,3,3,3]");
+    CHECK(read_as<std::tuple<Flags, Marked, std::byte>>("[3,3,3]") == "[3,3,3]");
+    CHECK(accepted_numbers<WithGap>() == std::vector{1, 2, 4});
+    CHECK(accepted_numbers<Large>() == std::vector{100, 200});
+    CHECK_THROWS_WITH(web::require_enumerators(Large{7}), "7 is not an enumerator of Large");
+    CHECK_THROWS_AS(web::require_enumerators(Unscoped{3}), std::invalid_argument);
     std::vector<std::optional<orders::Basket>> baskets{orders::Basket{}};
     CHECK_NOTHROW(web::require_enumerators(baskets));
     baskets[0]->size = orders::Size{3};
     CHECK_THROWS_WITH(web::require_enumerators(baskets), "3 is not an enumerator of Size");
 }
 
-TEST_CASE("json_knows_the_enumerators_of_8_bits_and_those_with_names") {
+TEST_CASE("json_knows_the_examined_enumerators_and_those_with_names") {
     CHECK(accepted_numbers<Signed>() == std::vector{-128, -1, 0, 1, 127});
     CHECK(accepted_numbers<Byte>() == std::vector{0, 1, 255});
-    CHECK(accepted_numbers<Wide>() == std::vector{0, 1});
-    CHECK(read_as<orders::Size>("1000").starts_with("the request body is not an enumerator"));
-    CHECK(read_as<Named>("1000") == "1000");
+    CHECK(accepted_numbers<Wide>() == std::vector{0, 1, 1023});
+    CHECK(read_as<orders::Size>("5000").starts_with("the request body is not an enumerator"));
+    CHECK(read_as<Named>("5000") == "5000");
     CHECK(read_as<Spelled>(R"("far")") == R"("far")");
     CHECK_THROWS_AS(web::require_enumerators(Named::unlisted), std::invalid_argument);
     CHECK_THROWS_AS(web::require_enumerators(Ranks{.given = Rank{-1000}}), std::invalid_argument);
@@ -572,8 +580,11 @@ TEST_CASE("a_caller_field_that_would_stay_empty_is_found_from_the_types") {
 
 TEST_CASE("an_enum_that_would_stay_unchecked_is_found_from_the_types") {
     CHECK(flaw_of<Unscoped>().starts_with("cannot check the enum Unscoped;"));
-    CHECK(flaw_of<std::map<WithGap, int>>().starts_with("cannot check the enum WithGap;"));
-    CHECK(flaw_of<std::tuple<Id, Flags, Marked, Bits, Priority, Task, Spelled, Rank>>() == "");
+    CHECK(flaw_of<std::map<Far, int>>().starts_with("cannot check the enum Far;"));
+    CHECK(flaw_of<Id>().starts_with("cannot check the enum Id;"));
+    CHECK(flaw_of<Converted<std::vector<Far>>>().starts_with("cannot check the enum Far;"));
+    CHECK(flaw_of<std::tuple<WithGap, Large, Converted<Unscoped>>>() == "");
+    CHECK(flaw_of<std::tuple<Flags, Marked, Bits, Priority, Task, Spelled, Rank>>() == "");
     CHECK(read_as<Priority>("20") == "20");
     CHECK_THROWS_AS(web::arguments_as<Priority>(1000), std::invalid_argument);
 }
@@ -632,3 +643,23 @@ TEST_CASE("schemas_follow_the_types") {
     CHECK(responses.of<Byte>().dump() == R"({"examples":[0,1,255],"type":"integer"})");
     CHECK(web::alternatives_of(responses.of<Task>()).size() == 2);
 }
+
+#ifdef __cpp_lib_expected
+TEST_CASE("an_expected_result_is_sent_as_its_value_or_its_error") {
+    using Result = std::expected<Point, SoldOut>;
+    const web::Reply sold = web::reply_with(Result(Point{3}));
+    CHECK(sold.status == 200);
+    CHECK(sold.value.dump() == R"({"x":3})");
+    const web::Reply refused = web::reply_with(Result(std::unexpect, SoldOut{2}));
+    CHECK(refused.status == 409);
+    CHECK(refused.value.dump() == R"({"left":2})");
+    CHECK(web::reply_with(std::expected<void, SoldOut>()).value.is_null());
+
+    web::Components components;
+    web::Schemas schemas(components, web::Schemas::Purpose::responses);
+    web::ResultSchemas results;
+    web::describe_results<Result>(schemas, results);
+    CHECK(results.at(200) == web::json::array_t{schemas.of<Point>()});
+    CHECK(results.at(409) == web::json::array_t{schemas.of<SoldOut>()});
+}
+#endif

@@ -30,8 +30,8 @@ struct ShapePart {
     std::uint64_t length = 0;                  ///< Only an array or a tuple has a length.
     std::string unit = {}, clock = {};         ///< Only durations and time points set these.
     std::string name = {};                     ///< Only a struct, class or enum has a name.
-    /// The names of a struct's fields, or an enum's enumerator_names(). It is empty if they are
-    /// unknown, as in all shapes that were stored before version 0.8.0.
+    /// The names of a struct's fields, or an enum's stored_enumerator_names(). It is empty if they
+    /// are unknown, as in all shapes that were stored before version 0.8.0.
     std::vector<std::string> inner_names = {};
 
     friend bool operator==(const ShapePart&, const ShapePart&) = default;
@@ -165,7 +165,7 @@ class ShapeBuilder {
         if constexpr (kind == Kind::custom) {
             return named<T>({ShapePart::encoded_by_user});
         } else if constexpr (std::is_enum_v<T>) {
-            return named<T>(describe<std::underlying_type_t<T>>(), enumerator_names<T>());
+            return named<T>(describe<std::underlying_type_t<T>>(), stored_enumerator_names<T>());
         } else if constexpr (std::is_floating_point_v<T>) {
             return {ShapePart::floating_point};
         } else if constexpr (kind == Kind::number) {

@@ -33,9 +33,11 @@ class ShapeChange {
                                                       std::uint32_t new_place) {
         const ShapePart &source = written.at(old_place), &target = reading.at(new_place);
         if (source.kind != target.kind) return std::nullopt;
+        if (source.kind != plain_struct && source.kind != variant)
+            return find_moved_enumerator(source, target);
         const ShapeChange change(written, reading);
-        for (std::size_t from = 0; from < count_names(source); ++from)
-            for (std::size_t to = 0; to < count_names(target); ++to)
+        for (std::size_t from = 0; from < source.children.size(); ++from)
+            for (std::size_t to = 0; to < target.children.size(); ++to)
                 if (change.has_moved(source, from, target, to))
                     return describe_move(inner_name(reading, target, to), target, from, to);
         return std::nullopt;
@@ -100,13 +102,24 @@ class ShapeChange {
         return true;
     }
 
-    static bool is_struct_or_variant(const ShapePart& part) {
-        return part.kind == plain_struct || part.kind == variant;
+    static std::optional<std::string> find_moved_enumerator(const ShapePart& source,
+                                                            const ShapePart& target) {
+        const Enumerators had = parse_stored_enumerators(source.inner_names),
+                          has = parse_stored_enumerators(target.inner_names);
+        for (const auto& [from, name] : had)
+            for (const auto& [to, new_name] : has) {
+                if (name != new_name || from == to) continue;
+                const bool stays_last = from == had.rbegin()->first && to == has.rbegin()->first;
+                return fmt::format("the enumerator {} of {} was {} but is now {}{}", name,
+                                   target.name, from, to,
+                                   stays_last ? " (if it only marks the end and is never stored, "
+                                                "just give it a new name)"
+                                              : "");
+            }
+        return std::nullopt;
     }
-    static std::size_t count_names(const ShapePart& part) {
-        return is_struct_or_variant(part) ? part.children.size() : part.inner_names.size();
-    }
-    /// The name of a field, enumerator or alternative. It is empty if it is unknown.
+
+    /// The name of a field or alternative. It is empty if it is unknown.
     static std::string_view inner_name(const Shape& shape, const ShapePart& part, std::size_t i) {
         if (part.kind == variant) return shape.at(part.children[i]).name;
         return i < part.inner_names.size() ? part.inner_names[i] : std::string_view();
@@ -117,11 +130,8 @@ class ShapeChange {
         if (part.kind == variant)
             return fmt::format("{} was alternative {} but is now alternative {}", name, from + 1,
                                to + 1);
-        if (part.kind == plain_struct)
-            return fmt::format("{} was member {} of {} but is now member {}", name, from + 1,
-                               part.name, to + 1);
-        return fmt::format("the enumerator {} of {} was {} but is now {}", name, part.name, from,
-                           to);
+        return fmt::format("{} was member {} of {} but is now member {}", name, from + 1, part.name,
+                           to + 1);
     }
 
     /// Whether position `from` has become position `to`. An equal name is no proof: it may have
@@ -134,7 +144,6 @@ class ShapeChange {
         };
         const std::size_t earlier = std::min(from, to);
         if (!have_one_name(from, to) || have_one_name(earlier, earlier)) return false;
-        if (!is_struct_or_variant(source)) return true;
         return look_alike(source.children[from], target.children[to]) ||
                !look_alike(source.children[earlier], target.children[earlier]);
     }

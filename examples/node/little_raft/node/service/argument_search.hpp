@@ -54,23 +54,6 @@ constexpr bool holds_caller() {
         return web::any_holds_caller<T, Outer...>(JsonItems<T>());
 }
 
-/// Whether the enum has several enumerators, but a client can also send a number without one. The
-/// service cannot tell whether the program expects that, as it would for bit flags.
-template <class T>
-bool is_unchecked_enum() {
-    if constexpr (std::is_enum_v<T>) {
-        if constexpr (!DeclaredAsNumber<T>) {
-            const std::uint64_t named = enumerators_of<T>();
-            const int unnamed = std::countr_one(named);
-            T value{};
-            return std::popcount(named) >= 2 && ~named != 0 &&
-                   web::try_to_read(json(unnamed), value, {}) &&
-                   std::cmp_equal(web::number_of(value), unnamed);
-        }
-    }
-    return false;
-}
-
 /// Follows the same fields as read_json.
 class ArgumentSearch {
  public:
@@ -81,10 +64,7 @@ class ArgumentSearch {
     void visit() {
         if (!seen_.insert(&type_tag<T>).second) return;
         has_caller |= HasCallerField<T>;
-        if (is_unchecked_enum<T>())
-            flaw = "cannot check the enum " + name_of<T>() +
-                   "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number "
-                   "with LITTLE_RAFT_JSON_NUMBER";
+        if (is_unchecked_enum<T>()) report_unchecked_enum(name_of<T>());
         if constexpr (JsonStruct<T>) {
             int unlisted = count_fields_accepting<T, MemberWithCaller<T>>();
             web::for_each_field_type<T>([&]<class Field>(const char*, std::type_identity<Field>) {
@@ -94,12 +74,34 @@ class ArgumentSearch {
             if (unlisted > 0) report_hidden_caller(name_of<T>());
         } else if constexpr (std::same_as<JsonItems<T>, TypeList<>>) {
             if (holds_caller<T>()) report_hidden_caller(name_of<T>());  // It has its own from_json.
+            visit_hidden(codec::Parts<T>());
         } else {
             visit_all(JsonItems<T>());
         }
     }
 
  private:
+    /// A from_json may cast any number to an enum within its type. require_enumerators() would then
+    /// reject every request if it knows none of the enumerators.
+    template <class... Parts>
+    void visit_hidden(TypeList<Parts...>) {
+        (visit_hidden<Parts>(), ...);
+    }
+    template <class T>
+    void visit_hidden() {
+        if (!seen_hidden_.insert(&type_tag<T>).second) return;
+        if constexpr (std::is_enum_v<T> && !codec::EncodesItself<T>)
+            if (examined_enumerators<T>().size() < 2 && is_unchecked_enum<T>())
+                report_unchecked_enum(name_of<T>());
+        visit_hidden(codec::Parts<T>());
+    }
+
+    void report_unchecked_enum(const std::string& type) {
+        flaw = "cannot check the enum " + type +
+               "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number with "
+               "LITTLE_RAFT_JSON_NUMBER";
+    }
+
     void report_hidden_caller(const std::string& type) {
         flaw = "cannot fill in a caller field within " + type +
                "; list every field on the path to it with LITTLE_RAFT_JSON";
@@ -110,7 +112,7 @@ class ArgumentSearch {
         (visit<Items>(), ...);
     }
 
-    std::set<const void*> seen_;
+    std::set<const void*> seen_, seen_hidden_;
 };
 
 }  // namespace little_raft::node::detail::web

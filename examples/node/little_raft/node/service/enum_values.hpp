@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <utility>
 
 #include "command_parts.hpp"
@@ -30,58 +29,57 @@ concept DeclaredAsNumber = (!UnscopedEnum<T> && HasBitOperators<T>) || requires 
 template <class T>
 concept MayBeNumber = UnscopedEnum<T> || DeclaredAsNumber<T>;
 
+/// nlohmann-json declares a from_json for an enum of bool, but cannot compile it.
 template <class T>
-auto number_of(T value) {
-    return +static_cast<std::underlying_type_t<T>>(value);
-}
+concept ReadableEnum = std::is_enum_v<T> && !std::same_as<std::underlying_type_t<T>, bool> &&
+                       requires(const nlohmann::json& from, T& value) {
+    nlohmann::adl_serializer<T>::from_json(from, value);
+};
 
-/// Bit N is set if the compiler has no name for the value First + N.
-template <class T, int First, std::size_t... N>
-std::uint64_t unnamed_from(std::index_sequence<N...>) {
-    return ~parse_enumerators(
-        signature_with_values<enum_with_value<T>(static_cast<std::size_t>(First) + N)...>());
-}
-
-/// The compiler must be asked about each value. These values cover each enum of 8 bits.
 template <class T>
 bool is_examined(T value) {
-    return std::cmp_greater_equal(web::number_of(value), -128) &&
-           std::cmp_less_equal(web::number_of(value), 255);
+    return std::cmp_greater_equal(detail::number_of(value), examined_min) &&
+           std::cmp_less_equal(detail::number_of(value), examined_max);
 }
 
-/// The value must be one of those that are examined.
+/// Whether the enum's from_json passes on a number that has no enumerator, as the default one does.
 template <class T>
-bool is_known_as_unnamed(T value) {
-    constexpr std::make_index_sequence<enumerator_limit> block;
-    static const std::array unnamed = {unnamed_from<T, -128>(block), unnamed_from<T, -64>(block),
-                                       unnamed_from<T, 0>(block),    unnamed_from<T, 64>(block),
-                                       unnamed_from<T, 128>(block),  unnamed_from<T, 192>(block)};
-    const std::size_t at = static_cast<std::size_t>(web::number_of(value)) + 128;
-    return (unnamed.at(at / enumerator_limit) >> at % enumerator_limit & 1) != 0;
-}
-
-/// Whether the program itself says how this value is spelled in JSON.
-template <class T>
-bool has_json_name(T value) {
-    if (web::row_of(value)) return !web::is_missing_from_names(value);
-    if constexpr (std::is_constructible_v<nlohmann::json, T>)
-        return !nlohmann::json(value).is_number();
-    else
+bool converts_any_number() {
+    if constexpr (ReadableEnum<T>) {
+        int unnamed = 0;
+        while (examined_enumerators<T>().contains(unnamed)) ++unnamed;
+        try {
+            return std::cmp_equal(detail::number_of(nlohmann::json(unnamed).get<T>()), unnamed);
+        } catch (const std::exception&) {
+            return false;
+        }
+    } else {
         return false;
+    }
 }
 
-/// Returns true if the enum is a list of consecutive choices, and is not known to have the value.
+/// Returns true unless the value is known to have an enumerator, or to need none. Beyond the
+/// examined values, only the program's own conversion can vouch for it.
 template <class T>
 bool lacks_enumerator([[maybe_unused]] T value) {
-    if constexpr (MayBeNumber<T>) {
+    if constexpr (DeclaredAsNumber<T>) {
         return false;
     } else {
-        static const std::uint64_t named = enumerators_of<T>();
-        const int count = std::popcount(named);
-        return count >= 2 && std::countr_one(named >> std::countr_zero(named)) == count &&
-               (web::is_examined(value) ? web::is_known_as_unnamed(value)
-                                        : !web::has_json_name(value));
+        if (web::is_examined(value))
+            return !examined_enumerators<T>().contains(static_cast<int>(detail::number_of(value)));
+        return web::row_of(value) ? web::is_missing_from_names(value) : converts_any_number<T>();
     }
+}
+
+/// Whether the program must say which numbers it expects. An enum with fewer than two examined
+/// enumerators may be a type of ids, or have enumerators that the compiler does not show.
+template <class T>
+bool is_unchecked_enum() {
+    if constexpr (std::is_enum_v<T>)
+        if constexpr (!DeclaredAsNumber<T>)
+            return (UnscopedEnum<T> || examined_enumerators<T>().size() < 2) &&
+                   converts_any_number<T>();
+    return false;
 }
 
 /// Continues a sentence about a value for which lacks_enumerator() holds.
@@ -99,8 +97,8 @@ void require_enumerators(const Command& command) {
         command, []<class T>([[maybe_unused]] const T& part, [[maybe_unused]] const T* initial) {
             if constexpr (std::is_enum_v<T> && !codec::EncodesItself<T>)
                 if ((!initial || part != *initial) && web::lacks_enumerator(part))
-                    throw std::invalid_argument(
-                        fmt::format("{} {}", web::number_of(part), web::why_no_enumerator(part)));
+                    throw std::invalid_argument(fmt::format("{} {}", detail::number_of(part),
+                                                            web::why_no_enumerator(part)));
         });
 }
 

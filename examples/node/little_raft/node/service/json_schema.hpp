@@ -64,7 +64,6 @@ concept ByteEnum = sizeof(T) == 1 && !MayBeNumber<T>;
 /// Returns the JSON of the known enumerators. A user's conversion sees no other value.
 template <class T>
 json::array_t spellings_of_enum() {
-    using Limits = std::numeric_limits<std::underlying_type_t<T>>;
     json::array_t spellings;
     const auto add = [&](const auto& make_value) {
         try {
@@ -75,14 +74,8 @@ json::array_t spellings_of_enum() {
             return;  // No request or response can have this value.
         }
     };
-    if constexpr (ByteEnum<T>) {
-        for (int number = +Limits::min(); number <= +Limits::max(); ++number)
-            if (!web::is_known_as_unnamed(static_cast<T>(number)))
-                add([&] { return static_cast<T>(number); });
-    } else {
-        for (std::uint64_t rest = enumerators_of<T>(); rest != 0; rest &= rest - 1)
-            add([&] { return static_cast<T>(std::countr_zero(rest)); });
-    }
+    for (const auto& [number, name] : examined_enumerators<T>())
+        add([value = static_cast<T>(number)] { return value; });
     // The first pair of NLOHMANN_JSON_SERIALIZE_ENUM often gives null to the value -1.
     if constexpr (ReadableEnum<T>) add([] { return json(nonsense).get<T>(); });
     return spellings;

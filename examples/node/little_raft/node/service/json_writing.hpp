@@ -6,8 +6,8 @@
 
 #include <functional>
 #include <nlohmann/json.hpp>
-#include <ranges>
 
+#include "../codec/borrowed_parts.hpp"
 #include "enum_values.hpp"
 #include "marked_fields.hpp"
 #include "timestamps.hpp"
@@ -49,9 +49,6 @@ concept JsonVariant = is_a<T, std::variant> ||
     (codec::Expected<T> && !std::is_constructible_v<json, const T&>);
 template <class T>
 concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::duration>>;
-template <class T>
-concept PointsElsewhere = std::is_pointer_v<T> || is_a<T, std::reference_wrapper> ||
-    (std::ranges::view<T> && !is_a<T, std::optional>);
 /// As a field, it is missing, null, or a value.
 template <class T>
 concept NestedOptional = is_a<T, std::optional> && is_a<typename T::value_type, std::optional>;
@@ -59,10 +56,6 @@ template <class T>
 concept HasFromJson = requires(const json& from, T& value) {
     nlohmann::adl_serializer<T>::from_json(from, value);
 };
-/// nlohmann-json declares a from_json for an enum of bool, but cannot compile it.
-template <class T>
-concept ReadableEnum =
-    std::is_enum_v<T> && !std::same_as<std::underlying_type_t<T>, bool> && HasFromJson<T>;
 
 /// Calls `use(name, field)`.
 template <class T>
@@ -137,7 +130,7 @@ json write_json([[maybe_unused]] const T& value) {
             if (web::is_missing_from_names(value))
                 throw Unsendable(
                     fmt::format("NLOHMANN_JSON_SERIALIZE_ENUM does not list the value {} of {}",
-                                web::number_of(value), name_of<T>()));
+                                detail::number_of(value), name_of<T>()));
         to = value;
     } else {
         static_assert(
