@@ -5,35 +5,19 @@
 
 #include <set>
 
-#include "../codec/reflection.hpp"
 #include "json_reading.hpp"
 
 namespace little_raft::node::detail::web {
 
-template <class... Types>
-struct TypeList {};
+using codec::TypeList;
 
-template <class... Held>
-constexpr TypeList<Held...> held_types(std::type_identity<std::variant<Held...>>) {
-    return {};
-}
-
-/// Returns the types in an optional, a variant, a container or a tuple.
+/// The types in an optional, a variant, a container or a tuple. A struct lists its own fields.
 template <class T>
-constexpr auto item_types() {
-    if constexpr (is_a<T, std::optional>)
-        return TypeList<typename T::value_type>();
-    else if constexpr (is_a<T, std::variant>)
-        return web::held_types(std::type_identity<T>());
-    else if constexpr (JsonList<T> || (codec::Tuple<T> && std::ranges::range<T>))
-        return TypeList<typename ItemOf<T>::Type>();
-    else if constexpr (codec::Tuple<T>)
-        return []<std::size_t... Index>(std::index_sequence<Index...>) {
-            return TypeList<std::tuple_element_t<Index, T>...>();
-        }
-    (std::make_index_sequence<std::tuple_size_v<T>>());
-    else return TypeList<>();
-}
+using JsonItems =
+    decltype(codec::list_parts < T,
+             codec::structure_of<T> == codec::Kind::plain_struct || std::same_as<T, json>
+                 ? codec::Kind::unsupported
+                 : codec::structure_of < T >> ());
 
 /// Whether T has a caller field at any depth, listed or not. `Outer` ends the recursion.
 template <class T, class... Outer>
@@ -55,7 +39,7 @@ void to_json(Json&, MemberWithCaller<Types...>) = delete;
 
 template <class... Outer, class... Items>
 constexpr bool any_holds_caller(TypeList<Items...>) {
-    return (holds_caller<std::remove_cv_t<Items>, Outer...>() || ...);
+    return (holds_caller<Items, Outer...>() || ...);
 }
 
 template <class T, class... Outer>
@@ -64,27 +48,10 @@ constexpr bool holds_caller() {
         return false;
     else if constexpr (HasCallerField<T>)
         return true;
-    else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>)
+    else if constexpr (std::same_as<JsonItems<T>, TypeList<>>)
         return count_fields_accepting<T, MemberWithCaller<T, Outer...>>() > 0;
     else
-        return web::any_holds_caller<T, Outer...>(item_types<T>());
-}
-
-/// Whether the enum has several enumerators, but a client can also send a number without one. The
-/// service cannot tell whether the program expects that, as it would for bit flags.
-template <class T>
-bool is_unchecked_enum() {
-    if constexpr (std::is_enum_v<T>) {
-        if constexpr (!DeclaredAsNumber<T>) {
-            const std::uint64_t named = enumerators_of<T>();
-            const int unnamed = std::countr_one(named);
-            T value{};
-            return std::popcount(named) >= 2 && ~named != 0 &&
-                   web::try_to_read(json(unnamed), value, {}) &&
-                   std::cmp_equal(web::number_of(value), unnamed);
-        }
-    }
-    return false;
+        return web::any_holds_caller<T, Outer...>(JsonItems<T>());
 }
 
 /// Follows the same fields as read_json.
@@ -97,10 +64,7 @@ class ArgumentSearch {
     void visit() {
         if (!seen_.insert(&type_tag<T>).second) return;
         has_caller |= HasCallerField<T>;
-        if (is_unchecked_enum<T>())
-            flaw = "cannot check the enum " + name_of<T>() +
-                   "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number "
-                   "with LITTLE_RAFT_JSON_NUMBER";
+        if (is_unchecked_enum<T>()) report_unchecked_enum(name_of<T>());
         if constexpr (JsonStruct<T>) {
             int unlisted = count_fields_accepting<T, MemberWithCaller<T>>();
             web::for_each_field_type<T>([&]<class Field>(const char*, std::type_identity<Field>) {
@@ -108,14 +72,36 @@ class ArgumentSearch {
                 this->visit<Field>();
             });
             if (unlisted > 0) report_hidden_caller(name_of<T>());
-        } else if constexpr (std::same_as<decltype(item_types<T>()), TypeList<>>) {
+        } else if constexpr (std::same_as<JsonItems<T>, TypeList<>>) {
             if (holds_caller<T>()) report_hidden_caller(name_of<T>());  // It has its own from_json.
+            visit_hidden(codec::Parts<T>());
         } else {
-            visit_all(item_types<T>());
+            visit_all(JsonItems<T>());
         }
     }
 
  private:
+    /// A from_json may cast any number to an enum within its type. require_enumerators() would then
+    /// reject every request if it knows none of the enumerators.
+    template <class... Parts>
+    void visit_hidden(TypeList<Parts...>) {
+        (visit_hidden<Parts>(), ...);
+    }
+    template <class T>
+    void visit_hidden() {
+        if (!seen_hidden_.insert(&type_tag<T>).second) return;
+        if constexpr (std::is_enum_v<T> && !codec::EncodesItself<T>)
+            if (examined_enumerators<T>().size() < 2 && is_unchecked_enum<T>())
+                report_unchecked_enum(name_of<T>());
+        visit_hidden(codec::Parts<T>());
+    }
+
+    void report_unchecked_enum(const std::string& type) {
+        flaw = "cannot check the enum " + type +
+               "; list its enumerators in NLOHMANN_JSON_SERIALIZE_ENUM, or allow any number with "
+               "LITTLE_RAFT_JSON_NUMBER";
+    }
+
     void report_hidden_caller(const std::string& type) {
         flaw = "cannot fill in a caller field within " + type +
                "; list every field on the path to it with LITTLE_RAFT_JSON";
@@ -123,10 +109,10 @@ class ArgumentSearch {
 
     template <class... Items>
     void visit_all(TypeList<Items...>) {
-        (visit<std::remove_cv_t<Items>>(), ...);
+        (visit<Items>(), ...);
     }
 
-    std::set<const void*> seen_;
+    std::set<const void*> seen_, seen_hidden_;
 };
 
 }  // namespace little_raft::node::detail::web

@@ -64,7 +64,6 @@ concept ByteEnum = sizeof(T) == 1 && !MayBeNumber<T>;
 /// Returns the JSON of the known enumerators. A user's conversion sees no other value.
 template <class T>
 json::array_t spellings_of_enum() {
-    using Limits = std::numeric_limits<std::underlying_type_t<T>>;
     json::array_t spellings;
     const auto add = [&](const auto& make_value) {
         try {
@@ -75,14 +74,8 @@ json::array_t spellings_of_enum() {
             return;  // No request or response can have this value.
         }
     };
-    if constexpr (ByteEnum<T>) {
-        for (int number = +Limits::min(); number <= +Limits::max(); ++number)
-            if (!web::is_known_as_unnamed(static_cast<T>(number)))
-                add([&] { return static_cast<T>(number); });
-    } else {
-        for (std::uint64_t rest = enumerators_of<T>(); rest != 0; rest &= rest - 1)
-            add([&] { return static_cast<T>(std::countr_zero(rest)); });
-    }
+    for (const auto& [number, name] : examined_enumerators<T>())
+        add([value = static_cast<T>(number)] { return value; });
     // The first pair of NLOHMANN_JSON_SERIALIZE_ENUM often gives null to the value -1.
     if constexpr (ReadableEnum<T>) add([] { return json(nonsense).get<T>(); });
     return spellings;
@@ -119,8 +112,8 @@ class Schemas {
                              &Schemas::of_struct<T>);
         } else if constexpr (is_a<T, std::optional>) {
             return union_of({of<typename T::value_type>(), of_type("null")});
-        } else if constexpr (is_a<T, std::variant>) {
-            return of_variant(std::type_identity<T>());
+        } else if constexpr (JsonVariant<T>) {
+            return of_variant(codec::PartsInMemory<T>());
         } else if constexpr (WallClockTime<T>) {
             return {{"type", "string"}, {"format", "date-time"}};
         } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -168,7 +161,7 @@ class Schemas {
     }
 
     template <class... Types>
-    json of_variant(std::type_identity<std::variant<Types...>>) {
+    json of_variant(codec::TypeList<Types...>) {
         json::array_t all;
         (all.push_back(JsonStruct<Types> ? wrapped(name_of<Types>(), of<Types>()) : of<Types>()),
          ...);
@@ -201,13 +194,13 @@ class Schemas {
         if constexpr (std::ranges::range<T>)
             schema["items"] = of<std::ranges::range_value_t<T>>();
         else
-            add_items<T>(schema, std::make_index_sequence<std::tuple_size_v<T>>());
+            add_items(schema, codec::PartsInMemory<T>());
         return schema;
     }
 
-    template <class T, std::size_t... Index>
-    void add_items([[maybe_unused]] json& schema, std::index_sequence<Index...>) {
-        (schema["prefixItems"].push_back(of<std::tuple_element_t<Index, T>>()), ...);
+    template <class... Items>
+    void add_items([[maybe_unused]] json& schema, codec::TypeList<Items...>) {
+        (schema["prefixItems"].push_back(of<Items>()), ...);
     }
 
     /// A user's own conversion may take and give anything.

@@ -6,8 +6,8 @@
 
 #include <functional>
 #include <nlohmann/json.hpp>
-#include <ranges>
 
+#include "../codec/borrowed_parts.hpp"
 #include "enum_values.hpp"
 #include "marked_fields.hpp"
 #include "timestamps.hpp"
@@ -43,11 +43,12 @@ concept JsonMap = requires {
 &&(std::same_as<typename T::key_type, std::string> || std::integral<typename T::key_type>);
 template <class T>
 concept JsonList = !std::same_as<T, json> && !std::same_as<T, std::string> && codec::Container<T>;
+/// A std::expected counts, unless the user has written a conversion for it.
+template <class T>
+concept JsonVariant = is_a<T, std::variant> ||
+    (codec::Expected<T> && !std::is_constructible_v<json, const T&>);
 template <class T>
 concept WallClockTime = std::same_as<T, std::chrono::sys_time<typename T::duration>>;
-template <class T>
-concept PointsElsewhere = std::is_pointer_v<T> || is_a<T, std::reference_wrapper> ||
-    (std::ranges::view<T> && !is_a<T, std::optional>);
 /// As a field, it is missing, null, or a value.
 template <class T>
 concept NestedOptional = is_a<T, std::optional> && is_a<typename T::value_type, std::optional>;
@@ -55,10 +56,6 @@ template <class T>
 concept HasFromJson = requires(const json& from, T& value) {
     nlohmann::adl_serializer<T>::from_json(from, value);
 };
-/// nlohmann-json declares a from_json for an enum of bool, but cannot compile it.
-template <class T>
-concept ReadableEnum =
-    std::is_enum_v<T> && !std::same_as<std::underlying_type_t<T>, bool> && HasFromJson<T>;
 
 /// Calls `use(name, field)`.
 template <class T>
@@ -113,8 +110,8 @@ json write_json([[maybe_unused]] const T& value) {
         to = web::write_struct(value);
     } else if constexpr (is_a<T, std::optional>) {
         if (value) to = web::write_json(*value);
-    } else if constexpr (is_a<T, std::variant>) {
-        to = std::visit([](const auto& held) { return web::write_alternative(held); }, value);
+    } else if constexpr (JsonVariant<T>) {
+        to = codec::with_held(value, [](const auto& held) { return web::write_alternative(held); });
     } else if constexpr (WallClockTime<T>) {
         to = Timestamp::of(value.time_since_epoch()).text();
     } else if constexpr (is_a<T, std::chrono::duration>) {
@@ -133,7 +130,7 @@ json write_json([[maybe_unused]] const T& value) {
             if (web::is_missing_from_names(value))
                 throw Unsendable(
                     fmt::format("NLOHMANN_JSON_SERIALIZE_ENUM does not list the value {} of {}",
-                                web::number_of(value), name_of<T>()));
+                                detail::number_of(value), name_of<T>()));
         to = value;
     } else {
         static_assert(
