@@ -77,13 +77,12 @@
                   "little_raft: write LITTLE_RAFT_JSON_BODY in the namespace of the struct");
 
 /// Lets clients send any number for an enum, also a number without an enumerator. Write it in the
-/// namespace of the enum. That is the default for an enum with fewer than two enumerators from 0 to
-/// 63, and for an enum class with the operator `|` or `&`.
+/// namespace of the enum. That is the default for an enum class with the operator `|` or `&`.
 ///
-/// Other enums accept only enumerators, which must lie between -128 and 255 unless
+/// Other enums accept only enumerators, which must lie between -128 and 1023 unless
 /// NLOHMANN_JSON_SERIALIZE_ENUM lists them. A result that this list omits gives the status 500,
-/// unless your own to_json hides it. Behind your own from_json, only an enum class without gaps is
-/// checked, in a command without a custom codec, and the field's default is always accepted.
+/// unless your own to_json hides it. Behind your own from_json, an enum is checked only in a
+/// command without a custom codec, and the field's default is always accepted.
 #define LITTLE_RAFT_JSON_NUMBER(Enum) \
     void little_raft_json_number(std::same_as<std::type_identity<Enum>> auto) {}
 

@@ -44,6 +44,8 @@ class AdapterLedger : public little_raft::NodeSqlite {
         });
     }
 
+    void on_node_upgrade(const Context&) {}
+
     std::vector<std::string> all() const {
         std::vector<std::string> lines;
         for (const auto& [line] : db().rows<std::string>("SELECT line FROM lines ORDER BY id"))

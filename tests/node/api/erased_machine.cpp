@@ -26,6 +26,7 @@ struct SavesBytes {
 struct SavesBytesOffLoop : SavesBytes {
     using NodeState = NodeStateOffLoop;
     static constexpr std::uint64_t node_version_min = 2, node_version = 3;
+    void on_node_upgrade(const NodeApplyContext&) {}
     std::uint64_t node_digest() const { return text.size(); }
 };
 

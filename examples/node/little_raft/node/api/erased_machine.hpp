@@ -11,6 +11,7 @@
 #include "declared_versions.hpp"
 #include "machine_concepts.hpp"
 #include "request.hpp"
+#include "reserved_names.hpp"
 
 namespace little_raft::node::detail {
 
@@ -369,6 +370,7 @@ inline bool calls_no_user_code(const Shape& state) {
 /// The machine outlives the result.
 template <class M>
 Service service_of(M& machine) {
+    check_reserved_names<M>();
     Service service;
     detail::add_apply(service, machine);
     DescribedType state{{{ShapePart::saved_by_user}}, {{}}};
