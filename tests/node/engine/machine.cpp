@@ -184,7 +184,8 @@ TEST_CASE("machine_tells_its_storage_of_the_cluster_and_upgrades_once_that_is_du
 
 TEST_CASE("machine_tells_its_storage_of_a_snapshot_that_it_starts_from") {
     Applying site;
-    site.replica.apply({.command = BeginAtNodeVersion{2, std::string(identity_size, 'i')}});
+    site.replica.apply(
+        {.command = BeginAtNodeVersion{2, SharedBytes(std::string(identity_size, 'i'))}});
     CHECK(site.machine.next_id() == 0);
     site.machine.note_members({{voter(1), voter(7)}});
     site.machine.create_snapshot({1}, {1}, {three_voters});

@@ -181,8 +181,9 @@ TEST_CASE("versions_of_a_new_cluster_begin_at_the_minimum") {
     Programs cluster(1);
     cluster.start(1, {2, 3});
     CHECK(cluster.submit(1, "a") == "^3a3");
-    cluster.start(1, {1, 3});  // Its blank machine is at version 1.
-    CHECK(cluster.submit(1, "b") == "^2^3a3b3");
+    // Its blank machine is at version 1, but the cluster's first state replaces the migrated one.
+    cluster.start(1, {1, 3});
+    CHECK(cluster.submit(1, "b") == "^3a3b3");
     CHECK_THROWS_WITH(cluster.start(1, {2, 3, 1}), doctest::Contains("--hold-version is below"));
 }
 

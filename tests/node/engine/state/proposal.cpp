@@ -43,7 +43,7 @@ TEST_CASE("proposal_begins_a_cluster_only_with_an_identity_and_without_a_session
     const auto beginning = Proposal{.command = Batch{{}, identity}}.beginning();
     REQUIRE(beginning);
     CHECK(beginning->version == 1);
-    CHECK(beginning->identity == identity);
+    CHECK(std::string_view(beginning->identity) == identity);
     for (const Proposal& other :
          {Proposal{{1}, 1, 1, Batch{{}, identity}}, Proposal{.command = Batch{{}, "short"}},
           Proposal{.command = Batch{{}, identity + "long"}}, Proposal{.command = TimerTick{}}})

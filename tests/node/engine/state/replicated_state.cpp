@@ -14,7 +14,7 @@ Proposal record_of(std::uint64_t id, std::uint64_t version, const std::string& s
 }
 
 Proposal beginning_at(std::uint64_t version) {
-    return {.command = BeginAtNodeVersion{version, std::string(identity_size, 'i')}};
+    return {.command = BeginAtNodeVersion{version, SharedBytes(std::string(identity_size, 'i'))}};
 }
 
 using Step = std::variant<Proposal, Membership>;

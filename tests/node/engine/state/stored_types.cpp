@@ -2,6 +2,7 @@
 // program then refuses. This covers StoredTypes, TypeGuard and the check of a directory.
 #include "little_raft/node/engine/state/stored_types.hpp"
 
+#include "little_raft/node/adapters/sqlite_schema.hpp"
 #include "little_raft/node/engine/state/type_guard.hpp"
 #include "little_raft/node/engine/versions/directory_check.hpp"
 #include "tests/node/fixtures/scratch.hpp"
@@ -59,7 +60,7 @@ struct Directory : SimulatedProcess {
     std::string start(const std::string& shape, bool accepts = false) {
         options.accept_changed_types = accepts;
         return exception_text([&] {
-            const StoredTypes<SimulatedDisk> types(*storage, options, shape);
+            const StoredTypes<SimulatedDisk> types(*storage, options, shape, schema);
             history = types.with_history({}).type_history;
             types.record();
         });
@@ -67,6 +68,7 @@ struct Directory : SimulatedProcess {
 
     RecordedLog log;
     NodeOptions options;
+    DatabaseSchema schema;
     Index last;
     std::optional<DrivenMachine::Machine::Storage> storage;
     TypeHistory history;
@@ -341,7 +343,7 @@ TEST_CASE("directory_needs_the_version_of_its_state_and_of_its_first_entry") {
     const std::string identity(identity_size, 'i');
     site.storage->save_identity(identity);
     site.storage->save_node_version(3);
-    site.append({.command = BeginAtNodeVersion{2, identity}});
+    site.append({.command = BeginAtNodeVersion{2, SharedBytes(identity)}});
     site.append();
     CHECK(contains(refusal({1, 2}), "is at version 3"));
     CHECK(refusal({2, 3}) == "");
@@ -556,4 +558,38 @@ TEST_CASE("malformed_types_file_is_refused") {
     CHECK_NOTHROW(check({sound, sound}));
     CHECK_THROWS_WITH(check({malformed, sound}), doctest::Contains("backup.types is damaged"));
     CHECK_THROWS_WITH(check({sound, malformed}), doctest::Contains("backup.types is damaged"));
+}
+
+TEST_CASE("edited_schema_is_refused_while_the_lowest_version_stays") {
+    Directory site;
+    const auto start = [&](const DatabaseSchema& schema, bool accepts = false) {
+        site.schema = schema;
+        return site.start(shape_with(narrow), accepts);
+    };
+    CHECK(start({}).empty());  // Version 0.8.0 has recorded no schema.
+    CHECK(start({1, 1}).empty());
+    CHECK(contains(start({2, 1}), "schema differs"));
+    CHECK(start({1, 1}).empty());
+    CHECK(start({2, 2}).empty());
+    CHECK(start({1, 1}).empty());
+    CHECK(start({3, 1}, /*accepts=*/true).empty());
+    CHECK(site.log.count("edited schema") == 1);
+    CHECK(start({3, 1}).empty());
+
+    StoredTypes<SimulatedDisk>::record_backup(site.options.restore = "/backup", shape_with(narrow),
+                                              {4, 1});
+    CHECK(contains(start({3, 1}), "/backup.types"));
+    CHECK(start({4, 1}).empty());
+}
+
+TEST_CASE("schema_digest_ignores_only_the_layout_and_comments") {
+    const std::uint64_t plain = digest_sql("CREATE TABLE t (a DEFAULT 'x y', [b c])");
+    CHECK(digest_sql("-- It's new.\nCREATE  TABLE t(\n\ta DEFAULT 'x y', /* \" */ [b c])\n--") ==
+          plain);
+    for (const char* edited :
+         {"CREATE TABLE t (a UNIQUE DEFAULT 'x y', [b c])",
+          "CREATE TABLE t (a DEFAULT 'xy', [b c])", "CREATE TABLE t (a DEFAULT 'x y--', [b c])",
+          "CREATE TABLE t (a DEFAULT 'x y', [bc])", "'", ""})
+        CHECK(digest_sql(edited) != plain);
+    CHECK(digest_sql("") == digest_sql("/* unfinished"));
 }

@@ -154,6 +154,8 @@ void add_database(Service& service, M& machine) {
         service.database->never_changes = [](std::string_view name) {
             return M::node_file_never_changes(name);
         };
+    if constexpr (IsOnAdapter<M> && requires { machine.node_schema_digest(); })
+        service.database->schema_digest = machine.node_schema_digest();
     service.decodes = [](std::string_view bytes) {
         return detail::with_blank<typename M::Command>(
             [bytes](auto& command) { return detail::decode_into(command, bytes); });
@@ -297,9 +299,10 @@ void add_state_digest(Service& service, const M& machine) {
     }
 }
 
-/// Stands for all that the Digest of a value depends on: not for names or the widths of integers,
-/// nor for which parts have the same C++ type. Each round covers another level. Never 0.
-inline std::uint64_t identify_type(const DescribedType& type) {
+/// Returns a number for each part of the type. It stands for all that the Digest of a value depends
+/// on: not for names or the widths of integers, nor for which parts have the same C++ type. Each
+/// round covers another level.
+inline std::vector<std::uint64_t> identify_parts(const DescribedType& type) {
     constexpr int levels = 64;
     std::vector<std::uint64_t> of_parts(type.shape.size());
     for (int level = 0; level < levels; ++level) {
@@ -315,6 +318,12 @@ inline std::uint64_t identify_type(const DescribedType& type) {
             of_parts[place] = digest.value();
         }
     }
+    return of_parts;
+}
+
+/// Never 0.
+inline std::uint64_t identify_type(const DescribedType& type) {
+    const std::vector<std::uint64_t> of_parts = identify_parts(type);
     return Digest().add(Digest::digest_format).add(of_parts.empty() ? 0 : of_parts[0]).value() | 1;
 }
 

@@ -11,6 +11,7 @@
 #include "conditions.hpp"
 #include "machine_types.hpp"
 #include "service_types.hpp"
+#include "state_history.hpp"
 
 namespace little_raft::node::detail {
 
@@ -71,6 +72,18 @@ struct DatabaseCalls {
     std::function<NodeCheckpointWork(const std::string& directory)> begin_checkpoint = {};
     /// M::node_file_never_changes, if the machine has it.
     std::function<bool(std::string_view name)> never_changes = {};
+    /// A digest of the statements that create a new database. 0: the machine does not tell.
+    std::uint64_t schema_digest = 0;
+};
+
+/// A new database gets the schema and then the migrations, so only a program with another
+/// node_version_min may have another schema. This is a stored format.
+struct DatabaseSchema {
+    std::uint64_t digest = 0, version_min = 0;
+
+    bool is_edit_of(const DatabaseSchema& earlier) const {
+        return digest != 0 && version_min == earlier.version_min && digest != earlier.digest;
+    }
 };
 
 struct TimerCheck {
@@ -123,11 +136,17 @@ struct Service {
     std::function<StateDigest(const NodeOnProgress&)> digest_in_steps = {};
     bool saves_without_user_code = false;  ///< So a forked process may call write_state.
     bool forks = false;                    ///< The engine sets it; see StateForks.
-    /// With `saves_without_user_code`: write_state without its checks, which read the whole state.
+    /// Set if the node encodes the state: write_state without its checks, which read all of it.
     std::function<void(StreamWriter&)> write_unchecked = {};
+    StateHistory state_history = {};  ///< The engine sets it.
 
     ProgramVersions versions(std::uint64_t hold = 0) const {
         return {.min = version_min, .max = version_max, .hold = hold};
+    }
+
+    DatabaseSchema schema() const {
+        if (!database || database->schema_digest == 0) return {};
+        return {.digest = database->schema_digest, .version_min = version_min};
     }
 
     /// Whether its commands need the leader's time.

@@ -47,8 +47,8 @@ struct NodeSubmitOptions {
     bool only_while_leading = false;
     /// Identifies the client's request, for example by its body. A command with a used key also
     /// counts as a retry if it has the same fingerprint. Set it if you add a time or a random value
-    /// to each attempt, or if the command has parts with a custom encoding, which are not compared.
-    /// Also set it if a field's default differs between replicas or releases.
+    /// to each attempt, or if a custom encoding in the command can give other bytes for an equal
+    /// value. Also set it if a field's default differs between replicas or releases.
     std::optional<std::string> fingerprint = {};
 };
 

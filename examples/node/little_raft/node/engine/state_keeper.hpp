@@ -8,6 +8,7 @@
 #include "../cluster/health/work_report.hpp"
 #include "../cluster/snapshots/snapshot_turns.hpp"
 #include "calls/time_slice.hpp"
+#include "snapshots/replay_check.hpp"
 #include "snapshots/state_digests.hpp"
 
 namespace little_raft::node::detail {
@@ -46,11 +47,13 @@ class StateKeeper {
     Jobs& jobs() { return jobs_; }
     const Jobs& jobs() const { return jobs_; }
     StateDigests<Disk>& digests() { return digests_; }
+    ReplayCheck<Disk>& replay_check() { return replay_check_; }
+    const ReplayCheck<Disk>& replay_check() const { return replay_check_; }
 
     /// Whether the state may be read or saved now.
     bool is_at_rest() const {
         return error_.empty() && !jobs_.is_busy() && !state_.is_inside_entry() &&
-               !files_.is_in_doubt();
+               !files_.is_in_doubt() && !replay_check_.is_in_doubt();
     }
 
     /// Called before each poll. Returns true if the save of a snapshot has come further.
@@ -59,6 +62,7 @@ class StateKeeper {
             executor().advance();
             jobs_.advance(log_);
             digests_.advance();
+            replay_check_.advance();
         });
         if (thread_) watch_thread();
         return save_job_ && save_job_->report(Env::now(), log_);
@@ -148,6 +152,20 @@ class StateKeeper {
     void load(const typename Storage::OpenSnapshot& snapshot) {
         const std::uint64_t size = snapshot ? snapshot->size() : 0;
         attempt([&] { files_.load(snapshot, log_progress<Env>("loading the state", size, log_)); });
+    }
+
+    /// Called once the stored state is loaded. Throws if this program's initial state could change
+    /// the results of the stored log.
+    void check_initial_state() {
+        InitialState& initial = state_.initial();
+        if (cluster_.identity.empty()) initial.capture();
+        if (storage_.open_snapshot()) {
+            const auto types = from_bytes<SnapshotTypes>(cluster_.types_of_writer);
+            initial.start_from_snapshot(types && types->is_well_formed() ? types->state
+                                                                         : DescribedType{});
+        } else {
+            initial.start_from_log();
+        }
     }
 
     /// See SnapshotAdapter for begin_save(), take_saved_size() and give_up_save().
@@ -265,6 +283,7 @@ class StateKeeper {
     Files files_{state_, storage_, log_};
     Jobs jobs_{files_, loop_.wake};
     StateDigests<Disk> digests_{state_, jobs_};
+    ReplayCheck<Disk> replay_check_{state_, jobs_, log_, loop_.wake};
     std::unique_ptr<typename Jobs::Job> save_job_;
     // A cancelled save, which a leader's snapshot has overtaken.
     std::unique_ptr<typename Jobs::Job> cancelled_save_;

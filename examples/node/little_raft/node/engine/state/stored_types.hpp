@@ -8,7 +8,8 @@
 #include "../../codec/answer_signature.hpp"
 #include "../../codec/type_history.hpp"
 #include "../../storage/storage.hpp"
-#include "proposal.hpp"
+#include "initial_state.hpp"
+#include "new_fields.hpp"
 
 namespace little_raft::node::detail {
 
@@ -20,47 +21,57 @@ namespace little_raft::node::detail {
 template <class Disk>
 class StoredTypes {
  public:
-    /// Throws DiskError if a machine of this shape would misread the directory.
-    StoredTypes(const DiskStorage<Proposal, Membership, Disk>& storage, const NodeOptions& options,
-                const std::string& shape)
-        : StoredTypes(storage.directory() + "/types", shape) {
+    using Storage = DiskStorage<Proposal, Membership, Disk>;
+
+    /// Throws DiskError if a machine of this shape and schema would misread the directory.
+    StoredTypes(const Storage& storage, const NodeOptions& options, const std::string& shape,
+                const DatabaseSchema& schema = {})
+        : StoredTypes(storage.directory() + "/types", shape, schema) {
         history_.accepts_snapshots = options.accept_changed_types;
         if (!options.restore.empty()) {
-            if (!options.accept_changed_types) history_ = check_backup(options.restore, shape);
+            if (!options.accept_changed_types)
+                history_ = check_backup(options.restore, shape, schema);
             return;
         }
         log_ = {options.on_event};
         has_database_ = Disk::exists(storage.directory() + "/state");
         bool has_commands = false;
         auto look_at = [&](const Proposal& proposal) { has_commands |= proposal.get_size() > 0; };
-        last_index_ = storage.follow_found_log(look_at).last.index;
+        log_end_ = storage.follow_found_log(look_at).last;
         snapshot_index_ = storage.found_snapshot_index();
         if (options.accept_changed_types) {
-            contents_.accepted_up_to = std::max(last_index_, snapshot_index_);
+            contents_.accepted_up_to = std::max(log_end_.index, snapshot_index_);
             contents_.accepts_snapshots = true;
         }
         check(has_commands, snapshot_index_ > Index{});
         history_.accepted_up_to = contents_.accepted_up_to.value;
+        if (storage.identity().empty())
+            state_history_.previous = {};  // No entry has been applied here.
+        else if (snapshot_index_ == Index{})
+            state_history_.first = find_first_state(storage);
     }
 
     /// Throws DiskError if the directory's file is damaged.
     static void check_file(const std::string& directory) {
-        StoredTypes(directory + "/types", {}).read();
+        StoredTypes(directory + "/types", {}, {}).read();
     }
-    static TypeHistory check_backup(const std::string& backup, const std::string& shape) {
-        StoredTypes types(backup + ".types", shape);
+    static TypeHistory check_backup(const std::string& backup, const std::string& shape,
+                                    const DatabaseSchema& schema = {}) {
+        StoredTypes types(backup + ".types", shape, schema);
         types.check(/*has_commands=*/false, /*has_state=*/true);
         return types.history_;
     }
-    static void record_backup(const std::string& backup, const std::string& shape) {
+    static void record_backup(const std::string& backup, const std::string& shape,
+                              const DatabaseSchema& schema = {}) {
         Disk::discard(backup + ".types.new");  // An existing draft would keep its mode and owner.
-        StoredTypes(backup + ".types", shape).record();
+        StoredTypes(backup + ".types", shape, schema).record();
     }
 
     const std::string& shape() const { return shape_; }
     /// The service, with what the file says about earlier programs.
     Service with_history(Service service) const {
         service.type_history = history_;
+        service.state_history = state_history_;
         return service;
     }
     void record() const {
@@ -85,23 +96,33 @@ class StoredTypes {
         bool accepts_snapshots = false;
         // These stay, because a snapshot copies stored answers as bytes. Stored since 0.8.0.
         std::vector<Shape> answers = {};
+        // The rest is stored since 0.9.0. The first two describe the last program.
+        DatabaseSchema schema = {};
+        bool has_timers = false;
+        std::vector<Predecessor> predecessors = {};
 
         bool is_well_formed() const {
             for (const auto* versions : {&commands, &states})
                 for (const StoredType& version : *versions)
                     if (!detail::is_well_formed(version.shape)) return false;
+            for (const Predecessor& each : predecessors)
+                if (!detail::is_well_formed(each.command.shape) ||
+                    !detail::is_well_formed(each.state.shape))
+                    return false;
             return detail::is_well_formed(previous_command.shape) &&
                    std::ranges::all_of(answers, detail::is_well_formed);
         }
     };
 
-    StoredTypes(std::string path, std::string shape)
+    StoredTypes(std::string path, std::string shape, const DatabaseSchema& schema)
         : file_{std::move(path), "little_raft types 1\n"}, shape_(std::move(shape)) {
         const Shape unknown{{ShapePart::saved_by_user}};
         auto own = from_bytes<MachineShape>(shape_).value_or(MachineShape{unknown, unknown});
         contents_ = {{StoredType{own.command, {}, own.command_details}},
                      {StoredType{own.state, {}, own.state_details}}};
         contents_.answers = {own.answer.shape};
+        contents_.schema = schema;
+        contents_.has_timers = own.has_timers;
         answers_grow_at_end_ = own.answers_grow_at_end;
     }
 
@@ -112,9 +133,12 @@ class StoredTypes {
         check_and_keep(has_commands, stored->commands, contents_.commands, "the command");
         check_and_keep(has_state, stored->states, contents_.states, "the state");
         if (has_state || has_database_) check_and_keep_answers(stored->answers);
+        if (contents_.schema.is_edit_of(stored->schema)) refuse_or_log_schema();
         if (!contents_.accepts_snapshots) {
             contents_.accepted_up_to = accepted_earlier(*stored);
             contents_.previous_command = previous_command(*stored);
+            contents_.predecessors = state_history_.predecessors = predecessors(*stored);
+            if (!stored->states.empty()) state_history_.previous = stored->states.front().type();
         }
         is_recorded_ = to_bytes(*stored) == to_bytes(contents_);
         history_.previous_command = contents_.previous_command;
@@ -162,6 +186,35 @@ class StoredTypes {
         return has_grown ? last : stored.previous_command;
     }
 
+    /// A predecessor stays until the next snapshot, which ReplayCheck allows only after its check.
+    std::vector<Predecessor> predecessors(const Contents& stored) const {
+        std::vector<Predecessor> all = stored.predecessors;
+        if (!stored.commands.empty() && !stored.states.empty())
+            all.push_back({stored.commands.front().type(), stored.states.front().type(),
+                           stored.has_timers, snapshot_index_, log_end_});
+        const MachineShape own = parse_shape(shape_);
+        std::erase_if(all, [&](const Predecessor& each) {
+            return each.snapshot != snapshot_index_ || each.log_end.index <= snapshot_index_ ||
+                   NewFields(own, each).empty();
+        });
+        return all;
+    }
+
+    /// Only the first beginning counts, as in ReplicatedState.
+    static std::optional<FirstState> find_first_state(const Storage& storage) {
+        std::optional<FirstState> first;
+        bool has_begun = false;
+        storage.follow_found_log([&](const Proposal& entry) {
+            if (first) return;
+            if (const auto* record = std::get_if<RecordPrograms>(&entry.command))
+                first = first_state_in(*record);
+            else if (const auto beginning = entry.beginning(); beginning && !has_begun)
+                first = first_state_in(*beginning);
+            has_begun |= entry.beginning().has_value();
+        });
+        return first;
+    }
+
     /// A damaged file prevents the start, except with --accept-changed-types.
     std::optional<Contents> read() const {
         try {
@@ -183,7 +236,7 @@ class StoredTypes {
     void check_and_keep(bool has_data, const std::vector<StoredType>& stored,
                         std::vector<StoredType>& kept, const std::string& root) const {
         for (const StoredType& earlier : stored) {
-            const Index replaced_at = earlier.replaced_at.value_or(last_index_);
+            const Index replaced_at = earlier.replaced_at.value_or(log_end_.index);
             const bool is_same = earlier.shape == kept.front().shape &&
                                  !LossCheck(earlier.type(), kept.front().type()).can_lose();
             if (is_same || replaced_at < snapshot_index_) continue;
@@ -221,12 +274,27 @@ class StoredTypes {
             log_.warn("stored values will lose {} because of --accept-changed-types", member);
     }
 
+    void refuse_or_log_schema() const {
+        if (!contents_.accepts_snapshots)
+            throw DiskError(fmt::format(
+                "this binary's database schema differs from the one that {} records, and an "
+                "existing database would never get that change. Restore the earlier schema, and "
+                "change the database in on_node_upgrade. If the edit has no effect on the "
+                "database, start once with --accept-changed-types",
+                file_.path));
+        log_.warn(
+            "the edited schema is accepted because of --accept-changed-types, but the existing "
+            "database stays as it is");
+    }
+
     Logger log_;
-    Index snapshot_index_, last_index_;
+    Index snapshot_index_;
+    LogPosition log_end_;
     BasicCheckedFile<Disk> file_;
     std::string shape_;
     Contents contents_;
     TypeHistory history_;
+    StateHistory state_history_;
     bool is_recorded_ = false, has_database_ = false, answers_grow_at_end_ = false;
 };
 
