@@ -123,6 +123,7 @@ struct InMemory {
     void on_node_upgrade(const NodeApplyContext&) requires(version > 1) { account.migrate(); }
 
     Account<Types> account = Account<Types>::at_version(version_min);
+    std::uint64_t credit = 7;  ///< It gives the replicas an initial value to compare.
 };
 
 /// Like a program with a real database, it ignores the stored members that it does not know.

@@ -39,7 +39,10 @@ void check_upgrades(bool is_declared, bool is_on_disk) {
              "a version raised with a learner", "a version raised with a joined voter"});
     else
         situations.insert("a stop for lack of new types");
-    if (is_on_disk) situations.insert("a database ahead of its log");
+    if (is_on_disk)
+        situations.insert("a database ahead of its log");
+    else
+        situations.insert({"a check of new fields", "a first state of another release"});
     run_schedules(counter_subject(), upgrades_of_kind(is_declared, is_on_disk),
                   is_declared ? 160 : 80, situations);
 }

@@ -132,13 +132,19 @@ class UpgradeLaws {
                          });
     }
 
+    /// Called for each line that a replica logs.
+    void on_event(std::string_view text) {
+        if (text.find("new fields at their defaults") != text.npos)
+            ++reached_["a check of new fields"];
+    }
+
     /// Whether its release justifies that a replica on a working disk stops or does not start.
     ///
     /// The replica may be the first to know of a higher version. That version's entry is committed
     /// then, so it precedes all commands that are submitted later. on_apply() checks that.
     bool excuses_stop(ReplicaId id, const Deployment& deployment, const std::string& text) {
         const Release& release = release_of(deployment);
-        if (deployment.release == Rollout::new_release) return false;
+        if (deployment.release == Rollout::new_release || blames_program(text)) return false;
         if (release.version_min > 1) {
             ++reached_["a stop for lack of old rules"];
             return !members_.contains(id) || members_[id].may_need_oldest_rules;
@@ -153,7 +159,7 @@ class UpgradeLaws {
     /// It is like excuses_stop(), but for --restore and --alone. The new release takes over.
     bool excuses_failed_recovery(const Deployment& deployment, const std::string& text) {
         const Release& release = release_of(deployment);
-        if (deployment.release == Rollout::new_release) return false;
+        if (deployment.release == Rollout::new_release || blames_program(text)) return false;
         ++reached_["a refused recovery"];
         if (release.version_min == 1 && !would_lose_data(release))
             refused_recovery_ = {release.version, 0, text};
@@ -194,6 +200,13 @@ class UpgradeLaws {
 
     static constexpr const char* refusal_law =
         "a binary stops only if it does not support the active version";
+
+    /// Whether the refusal names a mistake that no release makes.
+    static bool blames_program(std::string_view text) {
+        return std::ranges::any_of(
+            std::array{"the initial value of", "is new, but", "schema differs"},
+            [text](std::string_view words) { return text.find(words) != text.npos; });
+    }
 
     std::uint64_t newest_version() const { return release_of({}).version; }
 

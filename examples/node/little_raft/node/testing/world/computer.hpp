@@ -166,6 +166,7 @@ class Computer {
         options.priority = world_.setup.priority_of(id);
         options.on_event = [this](const Event& event) {
             if (event.level >= Event::warning) warnings.append(event.text) += '\n';
+            if (world_.upgrade_laws) world_.upgrade_laws->on_event(event.text);
             world_.placement.on_event(id, event.text, world_.scheduler.now());
             if (world_.is_verbose && Process::current->is_alive)
                 world_.add_to_story(fmt::format("    replica {}: {}", id.value, event.text));

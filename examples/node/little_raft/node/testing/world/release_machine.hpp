@@ -187,6 +187,11 @@ class ReleaseMachine final : public WatchedMachine {
             count_received_snapshot();
             on_loaded();
         };
+        // Beside read_state, only the entry with the cluster's first state calls this.
+        service.load = [this](std::string_view bytes) {
+            own_.load(bytes);
+            ++world_.reached["a first state of another release"];
+        };
         if (storage_ != StateStorage::bytes) return;
         add_bytes_from_streams(service);
         service.write_state = nullptr;
@@ -194,6 +199,7 @@ class ReleaseMachine final : public WatchedMachine {
     }
 
     void watch_database(DatabaseCalls& calls) {
+        calls.schema_digest = release_.version_min;
         calls.open = [this](const std::string& directory) {
             const Loan loan(*this);
             own_.database->open(directory);
