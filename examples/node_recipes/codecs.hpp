@@ -6,6 +6,8 @@
 // submit it.
 #pragma once
 
+#include <google/protobuf/io/coded_stream.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 #include <google/protobuf/message_lite.h>
 
 #include <nlohmann/json.hpp>
@@ -16,7 +18,14 @@ template <std::derived_from<google::protobuf::MessageLite> T>
 struct little_raft::NodeCodec<T> {
     static std::string encode(const T& message) {
         std::string bytes;
-        if (!message.SerializeToString(&bytes)) throw std::length_error("the message is too large");
+        {
+            google::protobuf::io::StringOutputStream stream(&bytes);
+            google::protobuf::io::CodedOutputStream out(&stream);
+            // The node recognizes a retry by these bytes, so a map must always have the same order.
+            out.SetSerializationDeterministic(true);
+            if (!message.SerializeToCodedStream(&out))
+                throw std::length_error("the message is too large");
+        }
         return bytes;
     }
     static std::optional<T> decode(std::string_view bytes) {
