@@ -6,6 +6,7 @@
 #define LITTLE_RAFT_NODE_SQLITE_HPP
 
 #include "little_raft/node/adapters/sqlite_opening.hpp"  // IWYU pragma: export
+#include "little_raft/node/adapters/sqlite_schema.hpp"
 #include "little_raft/node/adapters/sqlite_writes.hpp"
 
 namespace little_raft {
@@ -65,6 +66,8 @@ class NodeSqlite {
     }
     /// The position that was stored last in the open database.
     std::string position() const { return writes_ ? writes_->position() : std::string(); }
+    /// The data directory records it, so that the node can refuse an edited schema.
+    std::uint64_t node_schema_digest() const { return node::detail::digest_sql(settings_.schema); }
 
     /// Lets the node commit the writes of a command together.
     node::detail::CommandWrites& node_writes() const {

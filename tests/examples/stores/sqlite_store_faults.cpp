@@ -508,3 +508,22 @@ TEST_CASE("a file that cannot be opened stops the replica, even through handle()
     }));
     CHECK(store.position() == "");
 }
+
+TEST_CASE("an edited schema opens neither the directory nor a backup") {
+    NodeSqliteSettings settings{.schema = "CREATE TABLE sold (seat)"};
+    NodeTestCluster<Scripts> cluster({.replicas = 1, .configure = be_patient},
+                                     [&](std::size_t) { return Scripts(settings); });
+    const node::detail::TemporaryDirectory scratch;
+    NodeOptions restore{.id = {1}, .directory = scratch.path() + "/data", .address = "127.0.0.1:1"};
+    cluster[0].backup(restore.restore = scratch.path() + "/backup").get();
+    cluster.stop(0);
+
+    settings.schema = "CREATE TABLE sold (seat UNIQUE)";
+    const doctest::Contains refusal("schema differs");
+    CHECK_THROWS_WITH(cluster.restart(0), refusal);
+    CHECK_THROWS_WITH(Node<Scripts>::recover(restore, Scripts(settings)), refusal);
+
+    settings.schema = "CREATE TABLE sold(seat) -- One row for each ticket.";
+    CHECK_NOTHROW(cluster.restart(0));
+    CHECK_NOTHROW(Node<Scripts>::recover(restore, Scripts(settings)));
+}

@@ -6,6 +6,8 @@
 #include <set>
 #include <unordered_set>
 
+#include "little_raft/node/api/conditions.hpp"
+
 namespace command_digest_tests {
 
 using little_raft::node::detail::CommandDigest;
@@ -136,6 +138,37 @@ TEST_CASE("command_digest_lets_fingerprints_decide_if_either_command_has_a_custo
     };
     CHECK(differ(Ping{}, WithCard{{"1"}}));
     CHECK(differ(WithCard{{"1"}}, Ping{}));
+}
+
+TEST_CASE("command_digest_of_a_call_covers_custom_encodings") {
+    const auto of = [](const auto& command) {
+        using namespace little_raft::node;
+        std::string bytes;
+        detail::append_conditions(bytes, {.key = "key"}, command);
+        return from_bytes<detail::Conditions>(bytes).value().command_digest;
+    };
+    const auto pay = [&](const char* from, const char* to, int amount) {
+        return of(std::tuple(Custom{from}, std::vector{Custom{to}}, amount));
+    };
+    CHECK(CommandDigest::match(pay("ann", "bob", 1), pay("ann", "bob", 1)));
+    CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("bob", "ann", 1)));
+    CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("an", "nbob", 1)));
+    CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("ann", "bob", 2)));
+    // Version 0.8.0 may have made the first attempt, and other commands keep their digests.
+    CHECK(CommandDigest::match(of(Custom{"1"}), CommandDigest::of(Custom{"1"})));
+    CHECK(of(Command(order)) == CommandDigest::of(Command(order)));
+    CHECK(CommandDigest::of_call(Custom{"1"}, "a") == CommandDigest::of(Custom{"2"}, "a"));
+
+    struct Before {
+        Custom card;
+    };
+    struct After {
+        Custom card;
+        std::optional<Custom> voucher = {};
+        int count = 1;
+    };
+    CHECK(of(Before{{"1"}}) == of(After{{"1"}}));
+    CHECK(of(std::pair(Custom{"1"}, 2)) == 17751806884117311447u);
 }
 
 // With Digest::add_bytes, about one in 2,000 of these pairs had equal digests.

@@ -8,13 +8,17 @@ namespace {
 using namespace node_tests;
 using node::detail::Digest;
 
-/// A replica is made to differ by its initial state.
+/// A replica is made to differ by its initial state. That needs its own save(), or it would take
+/// the first leader's state.
 struct Biased {
     enum Command { quiet, answer, fail };
     int apply(Command command) {
         if (command == fail && bias != 0) throw std::runtime_error("only here");
         return command == answer ? bias : 0;
     }
+    std::string save() const { return std::to_string(bias); }
+    void load(std::string_view bytes) { bias = std::stoi(std::string(bytes)); }
+    std::uint64_t node_digest() const { return Digest().add(bias).value(); }
     int bias = 0;
 };
 

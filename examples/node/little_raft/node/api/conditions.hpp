@@ -22,7 +22,7 @@ struct Conditions {
 template <class Command>
 void append_conditions(std::string& bytes, const NodeSubmitOptions& how, const Command& command) {
     const std::uint64_t command_digest =
-        how.key.empty() ? CommandDigest::unknown : CommandDigest::of(command, how.fingerprint);
+        how.key.empty() ? CommandDigest::unknown : CommandDigest::of_call(command, how.fingerprint);
     Writer out(bytes);
     const std::size_t size = size_of_bytes(how.key.size()) + least_size(how.in_term) +
                              size_of_number(how.needs_version) + size_of_number(how.sequence) +

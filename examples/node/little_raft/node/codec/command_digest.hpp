@@ -20,10 +20,22 @@ class CommandDigest {
                             const std::optional<std::string>& fingerprint = {}) {
         CommandDigest walk;
         std::uint64_t digest = walk.of_item(command, 0) & command_bits;
-        if (fingerprint)
-            digest |= (Digest().add_mixed_bytes(*fingerprint).value() & fingerprint_bits) |
-                      has_fingerprint;
+        if (fingerprint) digest |= as_fingerprint(Digest().add_mixed_bytes(*fingerprint));
         return digest | (walk.is_partial_ ? is_partial : 0) | is_known;
+    }
+
+    /// Works like of(). But if a part is left out and the caller has no fingerprint, the digest and
+    /// the custom encodings serve as one. So match() needs no new rule, which 0.8.0 would not have.
+    template <class Command>
+    static std::uint64_t of_call(const Command& command,
+                                 const std::optional<std::string>& fingerprint) {
+        if (fingerprint) return of(command, fingerprint);
+        CommandDigest walk;
+        walk.encodings_.emplace();
+        const std::uint64_t whole = walk.of_item(command, 0);
+        const std::uint64_t digest = (whole & command_bits) | is_known;
+        if (!walk.is_partial_) return digest;
+        return digest | as_fingerprint(walk.encodings_->add_number(whole)) | is_partial;
     }
 
     /// Whether two commands may be attempts of one request. Equal fingerprints are enough for that.
@@ -41,6 +53,10 @@ class CommandDigest {
     static constexpr std::uint64_t command_bits = 0xffff'ffff'0000'0000,
                                    fingerprint_bits = 0xffff'fff8;
     static constexpr std::uint64_t is_partial = 4, has_fingerprint = 2, is_known = 1;
+
+    static std::uint64_t as_fingerprint(const Digest& digest) {
+        return (digest.value() & fingerprint_bits) | has_fingerprint;
+    }
 
     /// Digests a value that the codec reads into a blank T.
     template <class T>
@@ -75,6 +91,8 @@ class CommandDigest {
                 add_fields(digest, value, initial, depth + 1);
         } else {
             is_partial_ |= digest.add(value).is_partial;
+            if constexpr (codec::EncodesItself<T>)
+                if (encodings_) encodings_->add_mixed_bytes(detail::encode_by_user(value));
         }
         return digest.value();
     }
@@ -104,7 +122,8 @@ class CommandDigest {
         });
     }
 
-    bool is_partial_ = false;  // The command has a value with a custom encoding.
+    bool is_partial_ = false;          // The command has a value with a custom encoding.
+    std::optional<Digest> encodings_;  // Only of_call() digests those values.
 };
 
 }  // namespace little_raft::node::detail

@@ -163,7 +163,7 @@ class BasicBackups {
             if (is_refused_) throw std::runtime_error("this replica has stopped serving its state");
             draft.replace_target();
             if constexpr (RealDisk<Disk>) checksum_ = read_backup_checksum(path);
-            StoredTypes<Disk>::record_backup(path, shape_);
+            StoredTypes<Disk>::record_backup(path, shape_, keeper_.state().service().schema());
         };
         job_ = keeper_.jobs().save(Keeper::Files::Target::backup, make_draft(), install);
         step_ = Step::writing;

@@ -35,7 +35,7 @@ class OfflineReplica {
     OfflineReplica(const NodeOptions& options, const Service& service, bool imports = false)
         : options_(options),
           storage_(open_offline<Disk>(options, imports)),
-          types_(checked_storage(service), options, service.shape),
+          types_(checked_storage(service), options, service.shape, service.schema()),
           machine_(without_thread(types_.with_history(service)), storage_, no_calls_,
                    {options.on_event}, LoopSignals::without_driver(storage_),
                    {.before_command = [this](const CommandId& id) { return should_apply(id); }}) {
@@ -175,7 +175,8 @@ template <Environment Env>
 std::string restore_backup(const NodeOptions& o, const Service& service) {
     using Disk = typename Env::Disk;
     const auto backup = open_backup<Disk>(o.restore, o.directory, {o.on_event});
-    if (!o.accept_changed_types) StoredTypes<Disk>::check_backup(o.restore, service.shape);
+    if (!o.accept_changed_types)
+        StoredTypes<Disk>::check_backup(o.restore, service.shape, service.schema());
     OfflineReplica<Env> replica(o, service);
     return replica.begin_cluster(replica.load(backup));
 }
