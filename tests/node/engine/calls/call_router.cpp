@@ -273,7 +273,7 @@ TEST_CASE("calls_answer_a_member_that_lacks_an_answer") {
     CHECK(std::get<AnswerReply>(site.sent[0].second).answers.at(0).answer.bytes == "answer");
 }
 
-TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
+TEST_CASE("calls_look_up_a_gone_answer_with_or_without_a_database") {
     for (const bool has_database : {false, true}) {
         Calling site([&](Service& service) {
             if (has_database) add_empty_database(service);
@@ -282,7 +282,7 @@ TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
         add_key(site.replica.keeper.state().runner().tables.keys, "key",
                 {.bytes = {}, .is_gone = true});
         site.router.look_up_answers(site.now);
-        CHECK((site.router.next_deadline() == (has_database ? site.now + 250ms : never)));
+        CHECK((site.router.next_deadline() == site.now + 250ms));
         Ending retry;
         const std::string bytes = to_bytes(Conditions{"key"});
         PendingCommand command{never, retry.of_call(), bytes.size(), {}, /*has_conditions=*/true};
@@ -295,10 +295,6 @@ TEST_CASE("calls_look_up_a_gone_answer_only_for_a_database") {
             }
         };
         take_turns();
-        if (!has_database) {
-            CHECK(retry.is("unknown", "its result is no longer available"));
-            continue;
-        }
         const AnswerRequest request = std::get<AnswerRequest>(site.sent.at(0).second);
         take_turns();
         CHECK(retry.is_open());
