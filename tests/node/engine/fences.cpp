@@ -24,6 +24,37 @@ struct Charging : LoopCluster {
         });
     }
 
+    /// Gives the replica a database, which is one file with its position and its text.
+    void keep_on_disk(std::uint64_t id) {
+        LoopSite& site = (*this)[id];
+        const auto database = std::make_shared<std::pair<std::string, std::string>>();
+        auto& [directory, position] = *database;
+        const auto store = [&site, &position](const std::string& path) {
+            SimulatedDisk::make_directories(path);
+            SimulatedDisk::File file(path + "/next", O_WRONLY | O_CREAT | O_TRUNC);
+            file.write(to_bytes(std::pair(position, site.text)));
+            file.sync();
+            SimulatedDisk::rename(path + "/next", path + "/data");
+        };
+        const auto open = [&site, &directory, &position](const std::string& path) {
+            directory = path;
+            std::pair<std::string, std::string> stored;
+            if (SimulatedDisk::exists(path + "/data"))
+                stored = decoded<decltype(stored)>(
+                    SimulatedDisk::File(path + "/data", O_RDONLY).read_all(), "the database");
+            std::tie(position, site.text) = stored;
+        };
+        site.service.database =
+            DatabaseCalls{open, store, [database] { return database->second; }, [] {}};
+        site.service.apply_in_context = [&site, &directory, &position, store](
+                                            std::string_view add, const NodeApplyContext& at) {
+            const Answer answer = site.service.apply(add);
+            position = at.position();
+            store(directory);
+            return answer;
+        };
+    }
+
     void write(std::uint64_t id) { REQUIRE(finish(id, {Call::submit, "x"}, 5s).kind == "done"); }
     /// A sequence number selects the table of clients instead of that of keys.
     Ending& order(std::uint64_t id, std::uint64_t sequence) {
@@ -164,6 +195,36 @@ TEST_CASE("cleared_replica_repeats_no_wrong_answer") {
     cluster.start(3);
     REQUIRE(cluster.outvoted() == "");
     cluster.require_first_answers(3);
+}
+
+TEST_CASE("cleared_replica_repeats_no_wrong_answer_after_a_crash_while_it_is_cleared") {
+    constexpr std::uint64_t events_between_crashes = 23;
+    for (const auto& [is_on_disk, has_thread] :
+         {std::pair(true, false), {false, true}, {true, true}}) {
+        bool was_cleared = false;
+        for (std::uint64_t events = 0; !was_cleared; events += events_between_crashes) {
+            REQUIRE(events < 2000);
+            INFO("on disk: ", is_on_disk, ", thread: ", has_thread, ", events: ", events);
+            Charging cluster;
+            for (const std::uint64_t id : {1U, 2U, 3U}) {
+                if (is_on_disk) cluster.keep_on_disk(id);
+                cluster[id].service.has_thread = has_thread;
+            }
+            cluster.begin();
+            cluster.outvote_for_a_typo();
+            REQUIRE(cluster.finish(3, {Call::snapshot}).kind == "done");
+            cluster.ask(3, {Call::verify});
+            cluster.wait_until([left = events]() mutable { return left-- == 0; });
+            was_cleared = cluster[3].log.count("is serving again") > 0;
+            cluster.kill(3);
+            Random random(events);
+            if (events % 2 == 1) cluster[3].volume.lose_power(random);
+            cluster.start(3);
+            if (cluster.outvoted() == "3") cluster.finish(3, {Call::verify});
+            REQUIRE(cluster.outvoted() == "");
+            cluster.require_first_answers(3);
+        }
+    }
 }
 
 TEST_CASE("cleared_replica_has_no_wrong_answer_from_before_the_entries_that_it_has_replayed") {
