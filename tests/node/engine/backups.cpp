@@ -173,6 +173,7 @@ TEST_CASE("backup_follows_another_however_that_has_ended") {
     }
     SUBCASE("memory runs out") {
         site.failure = std::make_exception_ptr(std::bad_alloc());
+        words = "out of memory";
         kind = "not_done";
     }
     SUBCASE("the machine throws what is no exception") {

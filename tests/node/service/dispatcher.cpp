@@ -124,6 +124,20 @@ TEST_CASE("a_batch_of_large_answers_waits_for_the_first_writes") {
     CHECK_FALSE(bench.lacked_memory);
 }
 
+TEST_CASE("a_lack_of_memory_is_named_to_the_client_and_in_the_log") {
+    for (const bool was_submitted : {false, true}) {
+        try {
+            throw std::bad_alloc();
+        } catch (...) {
+            const web::Response response = web::response_to_exception(was_submitted);
+            CHECK(response.status == 500);
+            CHECK(response.body.contains("out of memory"));
+            CHECK(response.body.contains("was applied") == was_submitted);
+            CHECK(response.cause.contains("out of memory"));
+        }
+    }
+}
+
 TEST_CASE("callers_replace_the_token_beyond_loopback") {
     web::Settings settings;
     settings.host = "0.0.0.0";

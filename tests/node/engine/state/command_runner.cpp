@@ -297,6 +297,7 @@ TEST_CASE("runner_names_what_an_operator_can_skip_after_a_failure") {
     replica.in_machine = [](Answer& answer) {
         if (answer.bytes == "unreadable") throw Unreadable("too new");
         if (answer.bytes == "upgrade3") throw 3;
+        if (answer.bytes == "large") throw std::bad_alloc();
         if (answer.bytes != "sound") throw ReplicaFault("broken");
     };
     std::string failure, expected;
@@ -304,6 +305,11 @@ TEST_CASE("runner_names_what_an_operator_can_skip_after_a_failure") {
         replica.submit({{"sound"}});
         failure = exception_text([&] { replica.submit({{"sound"}, {"sound"}, {"a"}}); });
         expected = "stop them all and run one with --alone --skip 1.2.3): broken";
+    }
+    SUBCASE("a lack of memory is no reason to skip") {
+        failure = exception_text([&] { replica.submit({{"large"}}); });
+        expected = "--skip 1.1.1): out of memory";
+        CHECK(failure.find("with more memory") < failure.find("--skip"));
     }
     SUBCASE("timer") {
         failure = exception_text([&] { replica.tick(1s); });
