@@ -145,6 +145,30 @@ TEST_CASE("one_authority_for_clients_and_replicas_is_refused") {
     CHECK(tail_of(cluster.log(0), 1).contains("use a separate CA for clients"));
 }
 
+TEST_CASE("authorities_of_clients_and_replicas_may_share_only_an_unlisted_root") {
+    Authority root;
+    for (const char* name : {"replicas", "clients"}) root.certify(name);
+    const auto arguments_for = [&](const std::string& of_replicas, const std::string& of_clients) {
+        std::vector<std::string> arguments{"--tls-ca", root.path(of_replicas), "--client-tls-ca",
+                                           root.path(of_clients)};
+        for (const std::string prefix : {"--tls", "--client-tls"})
+            arguments.insert(arguments.end(), {prefix + "-cert", root.path("replicas.pem"),
+                                               prefix + "-key", root.path("replicas.key")});
+        return arguments;
+    };
+    Cluster cluster({.replicas = 1, .arguments = arguments_for("replicas.pem", "clients.pem")});
+    wait_until_ready(cluster, 0);
+    cluster.process(0).kill_now();
+    for (const auto& [of_replicas, of_clients, advice] :
+         {std::tuple("ca.pem", "clients.pem", "use a separate CA"),
+          std::tuple("replicas.pem", "ca.pem", "without their root")}) {
+        cluster.set_arguments(arguments_for(of_replicas, of_clients));
+        cluster.start_again(0);
+        CHECK(cluster.process(0).reap(patience).value().code == 1);
+        CHECK(tail_of(cluster.log(0), 1).contains(advice));
+    }
+}
+
 TEST_CASE("backup_needs_a_leader") {
     Cluster cluster({.replicas = 2});
     REQUIRE(write(cluster, {"SET", "kept", "1"}).is("+OK"));

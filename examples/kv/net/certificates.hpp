@@ -7,7 +7,9 @@
 namespace kv {
 
 /// Safety: any certificate that --tls-ca accepts can act as a replica, which needs no password. So
-/// none of its CAs may be a CA of the clients, or have issued one. Throws std::runtime_error.
+/// none of its CAs may be a CA of the clients, or have issued one. Nor may a CA of the clients have
+/// issued it, because it may be the intermediate that signs their certificates. A link through a CA
+/// that is in neither file cannot be seen. Throws std::runtime_error.
 inline void require_separate_authorities(const std::string& tls_ca,
                                          const std::string& client_tls_ca) {
     if (tls_ca.empty() || client_tls_ca.empty()) return;
@@ -19,11 +21,17 @@ inline void require_separate_authorities(const std::string& tls_ca,
     };
     const auto of_replicas = authorities_in(replicas);
     for (const auto& of_clients : authorities_in(clients))
-        for (const auto& trusted : of_replicas)
+        for (const auto& trusted : of_replicas) {
             if (node::detail::covers(trusted.get(), of_clients.get()))
                 clients.refuse(replicas.name() +
                                " accepts the certificates of this CA too, so every client could "
                                "act as a replica; use a separate CA for clients");
+            if (node::detail::covers(of_clients.get(), trusted.get()))
+                clients.refuse(
+                    "this CA has issued the CA in " + replicas.name() +
+                    ", so a client's certificate could be a replica's too; list only "
+                    "the CAs that issue the certificates of clients, without their root");
+        }
 }
 
 /// Reads the files, or throws what is wrong with them.
