@@ -444,6 +444,13 @@ TEST_CASE("stored_database_that_does_not_open_on_a_full_disk_gets_the_advice_to_
     CHECK(advice(1 << 30, "No space left on device") == "free up disk space");
 }
 
+TEST_CASE("stored_database_that_does_not_open_for_lack_of_memory_gets_no_advice_to_remove_it") {
+    Databases two;
+    two.leader.start_cluster("a");
+    two.leader.service.database->open = [](auto&) { throw std::bad_alloc(); };
+    CHECK_THROWS_AS(two.leader.start(), std::bad_alloc);
+}
+
 TEST_CASE("stored_database_is_untouched_by_a_recovery_that_is_given_up") {
     Databases two;
     OnDisk& replica = two.leader;

@@ -66,6 +66,9 @@ TEST_CASE("cancelled_digest_does_not_blame_the_machine") {
     SUBCASE("the disk fills up") {
         on_bytes = [](std::uint64_t) { throw DiskError::of_code("cannot write", ENOSPC); };
     }
+    SUBCASE("the memory runs out") {
+        on_bytes = [](std::uint64_t) { throw std::bad_alloc(); };
+    }
     const DigestResult result = try_digest(
         [&] { return StateDigest{readers.run([&] { return endless; }, release, on_bytes)}; });
     CHECK_MESSAGE(result.why_not.starts_with("its digest was cancelled"), result.why_not);

@@ -167,6 +167,8 @@ Reply convert_result(const T& result) {
         return web::reply_with(result);
     } catch (const Unsendable&) {
         throw;
+    } catch (const std::bad_alloc&) {
+        throw;
     } catch (const std::exception& thrown) {
         throw std::runtime_error(thrown.what());
     }

@@ -6,6 +6,7 @@
 
 #include <map>
 
+#include "../../util/out_of_memory.hpp"
 #include "state_jobs.hpp"
 
 namespace little_raft::node::detail {
@@ -25,6 +26,8 @@ inline DigestResult try_digest(const std::function<StateDigest()>& digest) {
         return {.why_not = fmt::format("its digest was cancelled: {}", lack_of_room.what())};
     } catch (const ForkedChild::Lost& lost) {
         return {.why_not = fmt::format("its digest was cancelled: {}", lost.what())};
+    } catch (const std::bad_alloc&) {
+        return {.why_not = fmt::format("its digest was cancelled: {}", out_of_memory)};
     } catch (const std::exception& failure) {
         return {.why_not = fmt::format("node_digest() threw: {}", failure.what())};
     } catch (...) {

@@ -180,6 +180,8 @@ class Database {
             throw;
         } catch (const UnsafeDatabaseSettings&) {
             throw;
+        } catch (const std::bad_alloc&) {
+            throw;  // A rebuild would not help.
         } catch (const std::exception& failure) {
             throw_if_disk_is_full(failure);
             throw std::runtime_error(
