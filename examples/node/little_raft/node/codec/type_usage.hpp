@@ -64,6 +64,7 @@ class TypeUsage {
                      [[maybe_unused]] std::uint32_t place = 0) const {
         using codec::Kind;
         constexpr Kind kind = codec::kind_of<T>;
+        [[maybe_unused]] const std::uint32_t* children = type_.shape[place].children.data();
         if constexpr (!has_part<IsRecorded, T>()) {
             return false;
         } else if constexpr (std::is_enum_v<T>) {
@@ -74,17 +75,21 @@ class TypeUsage {
             return codec::with_members(value, [&](const auto&... member) {
                 return members_have_new_use(place, member...);
             });
-        } else {
-            const std::uint32_t* child = type_.shape[place].children.data();
-            if constexpr (kind == Kind::variant) {
-                if (codec::index_of(value) >= uses_[place].children) return true;
-                child += codec::index_of(value);
-            }
-            bool is_new = false;
-            codec::for_each_part(value, [&](const auto& part) {
-                is_new |= has_new_use(part, kind == Kind::tuple ? *child++ : *child);
+        } else if constexpr (kind == Kind::variant) {
+            const std::size_t index = codec::index_of(value);
+            return index >= uses_[place].children || codec::with_held(value, [&](const auto& held) {
+                       return this->has_new_use(held, children[index]);
+                   });
+        } else if constexpr (kind == Kind::optional) {
+            return value && has_new_use(*value, children[0]);
+        } else if constexpr (kind == Kind::tuple) {
+            return codec::with_members(value, [&](const auto&... item) {
+                return (this->has_new_use(item, *children++) || ...);
             });
-            return is_new;
+        } else {
+            for (const typename T::value_type& item : value)
+                if (has_new_use(item, children[0])) return true;
+            return false;
         }
     }
 
