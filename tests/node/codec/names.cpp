@@ -64,9 +64,9 @@ TEST_CASE("fields_and_enumerators_have_names") {
     CHECK(field_names<Account>() == Names{"limit", "balance"});
     CHECK(field_names<Local>() == Names{"only"});
     CHECK(field_names<Unusual<int, std::pair<int, Local>>>() == Names{"first", "empty", "by_key2"});
-    CHECK(enumerator_names<Stage>() == Names{"open", "paid", "", "refunded"});
-    CHECK(enumerator_names<Unscoped>() == Names{"low", "high7"});
-    CHECK(enumerator_names<std::byte>().empty());
+    CHECK(stored_enumerator_names<Stage>() == Names{"open", "paid", "", "refunded"});
+    CHECK(stored_enumerator_names<Unscoped>() == Names{"low", "high7"});
+    CHECK(stored_enumerator_names<std::byte>().empty());
 }
 
 TEST_CASE("names_are_the_same_in_the_signatures_of_both_compilers") {
@@ -112,7 +112,7 @@ TEST_CASE("a_large_or_negative_enumerator_must_not_move") {
     CHECK(check.find_loss(to_bytes(Large::shipped)).has_value());
 
     Shape of_last_release = ShapeBuilder::shape_of<Large>();
-    of_last_release[0].inner_names = enumerator_names<Large>();
+    of_last_release[0].inner_names = {"none"};
     CHECK(!ShapeChange::find_misreading(of_last_release, ShapeBuilder::shape_of<Large>(), ""));
     CHECK(!ShapeChange::find_misreading(ShapeBuilder::shape_of<Large>(), of_last_release, ""));
 }

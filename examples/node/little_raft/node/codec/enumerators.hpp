@@ -3,6 +3,7 @@
 #ifndef LITTLE_RAFT_NODE_ENUMERATORS_HPP
 #define LITTLE_RAFT_NODE_ENUMERATORS_HPP
 
+#include <bit>
 #include <charconv>
 #include <cstdint>
 #include <map>
@@ -11,20 +12,6 @@
 #include "reflection.hpp"
 
 namespace little_raft::node::detail {
-
-/// Bit N is set if the value N has a name.
-inline std::uint64_t named_values(const std::vector<std::string>& names) {
-    std::uint64_t named = 0;
-    for (std::size_t value = 0; value < names.size(); ++value)
-        if (!names[value].empty()) named |= std::uint64_t{1} << value;
-    return named;
-}
-
-/// Bit N is set if the value N has an enumerator. 0 also means that the compiler does not tell.
-template <class Enum>
-std::uint64_t enumerators_of() {
-    return named_values(enumerator_names<Enum>());
-}
 
 /// C++20 cannot list enumerators, so the compiler is asked for the name of each value in this
 /// range.
@@ -51,46 +38,77 @@ consteval int clamp_to_range() {
     return 0;
 }
 
-template <class Enum, std::size_t first, std::size_t... Offset>
-consteval const char* signature_from(std::index_sequence<Offset...>) {
-    using Number = std::underlying_type_t<Enum>;
-    // This cast compiles much faster, but only an enum with a fixed type allows it for any value.
-    if constexpr (requires { Enum{Number()}; })
-        return signature_with_values<static_cast<Enum>(static_cast<Number>(first + Offset))...>();
-    else
-        return signature_with_values<enum_with_value<Enum>(first + Offset)...>();
+/// This runs for over a thousand values of each enum. With `auto` parameters, or with a call of
+/// std::bit_cast for each value, it would take several times as long to compile.
+template <class Enum, Enum... Values>
+consteval const char* signature_with_enumerators() {
+    return __PRETTY_FUNCTION__;
 }
+template <class Enum, class Number, Number... numbers>
+consteval const char* signature_with_numbers(std::integer_sequence<Number, numbers...>) {
+    return signature_with_enumerators<Enum, __builtin_bit_cast(Enum, numbers)...>();
+}
+/// Enums with the same underlying type share this list.
+template <class Number, int first, int... offsets>
+std::integer_sequence<Number, static_cast<Number>(first + offsets)...> numbers_from(
+    std::integer_sequence<int, offsets...>);
 
-inline Enumerators parse_enumerators(std::string_view signature, int first, std::size_t count) {
-    Enumerators found;
-    for (std::string& name : parse_names(signature, count)) {
-        if (!name.empty()) found.emplace(first, std::move(name));
+/// The result is never destroyed, because another thread may read it while the process exits.
+inline const Enumerators& parse_enumerators(std::string_view signature, int first, int last) {
+    auto* const found = new Enumerators;
+    for (std::string& name : parse_names(signature, static_cast<std::size_t>(last - first + 1))) {
+        if (!name.empty()) found->emplace(first, std::move(name));
         ++first;
     }
-    return found;
+    return *found;
 }
 
-/// Returns the enumerators from examined_min to examined_max. The result is never destroyed,
-/// because another thread may read it while the process exits.
+/// Returns the enumerators from examined_min to examined_max.
 template <class Enum>
 const Enumerators& examined_enumerators() {
     constexpr int first = clamp_to_range<Enum, examined_min>();
-    constexpr std::size_t count = clamp_to_range<Enum, examined_max>() - first + 1;
-    static const auto* const found = new Enumerators(parse_enumerators(
-        signature_from<Enum, static_cast<std::size_t>(first)>(std::make_index_sequence<count>()),
-        first, count));
-    return *found;
+    constexpr int last = clamp_to_range<Enum, examined_max>();
+    using Numbers = decltype(numbers_from<std::underlying_type_t<Enum>, first>(
+        std::make_integer_sequence<int, last - first + 1>()));
+    static const Enumerators& found =
+        parse_enumerators(signature_with_numbers<Enum>(Numbers()), first, last);
+    return found;
+}
+
+inline bool has_bit(int value) { return 0 <= value && std::cmp_less(value, enumerator_limit); }
+
+/// Bit N is set if the value N has an enumerator. 0 also means that the compiler does not tell.
+inline std::uint64_t bits_of(const Enumerators& all) {
+    std::uint64_t bits = 0;
+    for (const auto& [value, name] : all)
+        if (has_bit(value)) bits |= std::uint64_t{1} << value;
+    return bits;
 }
 
 /// Returns the ShapePart::inner_names of an enum. First comes the name of each value below
 /// enumerator_limit, and then "name=value" for each other enumerator, which release 0.8.0 ignores.
-template <class Enum>
-std::vector<std::string> stored_enumerator_names() {
-    std::vector<std::string> names = enumerator_names<Enum>();
-    for (const auto& [value, name] : examined_enumerators<Enum>())
-        if (value < 0 || std::cmp_greater_equal(value, enumerator_limit))
+inline std::vector<std::string> stored_names_of(const Enumerators& all) {
+    std::vector<std::string> names(static_cast<std::size_t>(std::bit_width(bits_of(all))));
+    for (const auto& [value, name] : all)
+        if (has_bit(value))
+            names[static_cast<std::size_t>(value)] = name;
+        else
             names.push_back(name + '=' + std::to_string(value));
     return names;
+}
+
+/// Stored shapes have no enumerators for an enum of bool.
+template <class Enum>
+inline constexpr bool is_boolean_enum = std::is_same_v<std::underlying_type_t<Enum>, bool>;
+
+template <class Enum>
+std::uint64_t enumerators_of() {
+    return is_boolean_enum<Enum> ? 0 : bits_of(examined_enumerators<Enum>());
+}
+template <class Enum>
+std::vector<std::string> stored_enumerator_names() {
+    if (is_boolean_enum<Enum>) return {};
+    return stored_names_of(examined_enumerators<Enum>());
 }
 
 /// Reverses stored_enumerator_names().

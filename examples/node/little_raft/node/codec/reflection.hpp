@@ -15,7 +15,6 @@ using reflection_detail::count_fields;
 using reflection_detail::count_plain_fields;
 using reflection_detail::enum_with_value;
 using reflection_detail::enumerator_limit;
-using reflection_detail::enumerator_names;
 using reflection_detail::field_names;
 using reflection_detail::FieldCount;
 using reflection_detail::HasOpaqueBase;
