@@ -38,6 +38,9 @@ struct EncodesView {
     std::string encode() const;
     std::string_view text;
 };
+struct Explicit {
+    explicit Explicit() = default;
+};
 struct Branches {
     std::vector<Branches> below;
 };
@@ -83,10 +86,10 @@ TEST_CASE("a_result_that_points_elsewhere_is_found_at_any_depth") {
     CHECK(all_borrow<std::optional<std::string_view>, std::map<std::string_view, int>,
                      std::pair<int, const std::string&>, std::variant<int, const Seat*>,
                      std::expected<std::string_view, int>, Holds<std::vector<std::string_view>>,
-                     Holds<const std::string&>, EncodesView>);
+                     Holds<const std::string&>, Holds<const char* [2]>, EncodesView>);
     CHECK(none_borrows<void, Names, codec_tests::Everything, Branches, DerivedSeat, std::queue<int>,
                        std::shared_ptr<const Names>, std::unique_ptr<int>, Holds<const int>,
-                       Holds<int[2]>, std::optional<int>>);
+                       Holds<int[2]>, std::optional<int>, Holds<const Explicit>, Holds<int (*)()>>);
 }
 
 TEST_CASE("a_multi_index_container_may_have_only_one_order_of_its_own") {

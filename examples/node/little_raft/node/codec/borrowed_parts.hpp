@@ -11,22 +11,25 @@ namespace little_raft::node::detail {
 
 template <class... Members>
 constexpr bool have_defaults(codec::TypeList<Members...>) {
-    return (std::is_default_constructible_v<Members> && ...);
+    return (reflection_detail::TakesInitializers<std::array<Members, 1>> && ...);
 }
 
 /// Parts shows a reference member as a value, but such a struct cannot be made from defaults.
 template <class T>
-concept HasReferenceMember = codec::structure_of<T>
-== codec::Kind::plain_struct && !std::is_move_assignable_v<T> && !(requires { T{}; }) &&
-    detail::have_defaults(codec::PartsInMemory<T>());
+concept HasReferenceMember =
+    (codec::structure_of<T> == codec::Kind::plain_struct) && !std::is_move_assignable_v<T> &&
+    !(requires { T{}; }) && detail::have_defaults(codec::PartsInMemory<T>());
 
 template <class T>
-concept PointsElsewhere = std::is_pointer_v<T> || std::is_reference_v<T> ||
+concept PointsToData = std::is_pointer_v<T> && !std::is_function_v<std::remove_pointer_t<T>>;
+
+template <class T>
+concept PointsElsewhere = PointsToData<T> || std::is_reference_v<T> ||
     codec::is_a<T, std::reference_wrapper> || std::input_iterator<T> || HasReferenceMember<T> ||
     (std::ranges::view<T> && !codec::is_a<T, std::optional>);
 
 template <class T>
-struct IsBorrowed : std::bool_constant<PointsElsewhere<T>> {};
+struct IsBorrowed : std::bool_constant<PointsElsewhere<std::remove_all_extents_t<T>>> {};
 
 /// It cannot look into a class with private members, a constructor or a base class.
 template <class T>
