@@ -1,9 +1,11 @@
 // errors: any
 // expect: little_raft: a state machine that supports several versions needs a public void
-// on_node_upgrade expect: little_raft: a state machine with timers needs void on_timer expect:
-// little_raft: a versioned state machine needs static constexpr std::uint64_t node_version expect:
-// little_raft: next_timer must be public expect: little_raft: on_timer must be public expect:
-// little_raft: on_node_upgrade must be public expect: little_raft: node_digest must be public
+// expect: little_raft: a state machine with timers needs void on_timer
+// expect: little_raft: a versioned state machine needs static constexpr std::uint64_t node_version
+// expect: little_raft: next_timer must be public
+// expect: little_raft: on_timer must be public
+// expect: little_raft: on_node_upgrade must be public
+// expect: little_raft: node_digest must be public
 // expect: little_raft: node_version must be public
 // expect: little_raft: node_has_thread must be public
 // expect: little_raft: NodeState must be a public alias
@@ -76,6 +78,10 @@ void use(Misspelt& misspelt, WithoutContext& without_context, WithDataMember& wi
     node::detail::service_of(hidden);
     node::detail::service_of(constrained);
 }
+
+// A class has its own name as a member.
+struct NodeState : Plain {};
+void use(NodeState& machine) { node::detail::service_of(machine); }
 
 void read(Node<Plain>& node) {
     node.read([](const Plain&) { return std::optional<EITHER(std::string, std::string_view)>(); });

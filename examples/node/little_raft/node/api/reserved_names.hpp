@@ -22,6 +22,10 @@ struct WithReservedNames : std::conditional_t<std::is_final_v<M> || std::is_unio
     ~WithReservedNames();  // An implicit one would be an error if that of M is private and virtual.
 };
 
+/// The name of a class is also a member of that class.
+template <class M>
+concept IsCalledNodeState = std::is_base_of_v<typename M::NodeState, M>;
+
 #define LITTLE_RAFT_HAS_NAME(member) (!requires { &WithReservedNames<M>::member; })
 
 #define LITTLE_RAFT_PUBLIC_CONSTANT(member)                                 \
@@ -54,10 +58,10 @@ constexpr auto check_reserved_names() {
     LITTLE_RAFT_PUBLIC_CONSTANT(node_has_thread);
     LITTLE_RAFT_PUBLIC_CONSTANT(node_answers_grow_at_end);
     LITTLE_RAFT_PUBLIC_CONSTANT(node_checkpoint_returns_work);
-    static_assert(!LITTLE_RAFT_HAS_NAME(NodeState) ||
-                      (requires { typename M::NodeState; } && (IsOffLoop<M> || IsOnDisk<M>)),
-                  "little_raft: NodeState must be a public alias of NodeStateOffLoop or "
-                  "NodeStateOnDisk");
+    static_assert(
+        !LITTLE_RAFT_HAS_NAME(NodeState) || IsOffLoop<M> || IsOnDisk<M> || IsCalledNodeState<M>,
+        "little_raft: NodeState must be a public alias of NodeStateOffLoop or "
+        "NodeStateOnDisk");
 }
 
 #undef LITTLE_RAFT_HAS_NAME
