@@ -43,8 +43,7 @@ inline constexpr int depth_max = 200;
 
 /// Such as boost::circular_buffer. A container with reserve(count) grows when it is full.
 template <class T>
-concept BoundedContainer = kind_of<T>
-== Kind::container&& requires(const T& all) {
+concept BoundedContainer = (kind_of<T> == Kind::container) && requires(const T& all) {
     all.full();
     static_cast<std::size_t>(all.capacity());
 }
@@ -318,8 +317,8 @@ bool decode_into(T& value, std::string_view bytes) {
 }
 
 template <class T>
-concept IntegerOrString = codec::kind_of<T>
-== codec::Kind::string || (codec::kind_of<T> == codec::Kind::number && std::is_integral_v<T>);
+concept IntegerOrString = (codec::kind_of<T> == codec::Kind::string) ||
+                          (codec::kind_of<T> == codec::Kind::number && std::is_integral_v<T>);
 
 template <class... Fields>
 constexpr bool are_integers_or_strings(codec::TypeList<Fields...>) {

@@ -52,6 +52,10 @@ template <class T>
 concept Tuple = requires {
     std::tuple_size<T>::value;
 };
+template <class T>
+concept HasValueType = requires {
+    typename T::value_type;
+};
 
 template <class T>
 consteval Kind find_structure() {
@@ -68,10 +72,11 @@ consteval Kind find_structure() {
     else if constexpr (Container<T>)
         return Kind::container;
     else if constexpr (Tuple<T>)
-        return requires { typename T::value_type; }
-    ? Kind::array : Kind::tuple;
-    else if constexpr (std::is_aggregate_v<T> && std::is_empty_v<T>) return Kind::plain_struct;
-    else return count_plain_fields<T>() > 0 ? Kind::plain_struct : Kind::unsupported;
+        return HasValueType<T> ? Kind::array : Kind::tuple;
+    else if constexpr (std::is_aggregate_v<T> && std::is_empty_v<T>)
+        return Kind::plain_struct;
+    else
+        return count_plain_fields<T>() > 0 ? Kind::plain_struct : Kind::unsupported;
 }
 
 /// What a type is in memory, whether or not it has a custom encoding.
@@ -95,8 +100,8 @@ inline constexpr Kind kind_of = find_kind<std::remove_cv_t<T>>();
 
 /// Whether the codec reads the parts of a T in place. It reads all others into blank values.
 template <class T>
-concept ReadInPlace = kind_of<T>
-== Kind::array || kind_of<T> == Kind::tuple || kind_of<T> == Kind::plain_struct;
+concept ReadInPlace = (kind_of<T> == Kind::array || kind_of<T> == Kind::tuple ||
+                       kind_of<T> == Kind::plain_struct);
 
 /// Calls `use` once, with all members of a struct or all elements of a tuple. The visitors are
 /// always inlined, because a further call would keep the compiler from inlining `use`.

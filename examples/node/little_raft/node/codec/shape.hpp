@@ -193,50 +193,53 @@ class ShapeBuilder {
     template <class T>
     static PartDetails details_of() {
         constexpr codec::Kind kind = codec::kind_of<T>;
-        if constexpr (kind == codec::Kind::time)
+        if constexpr (kind == codec::Kind::time) {
             return details_of<typename T::rep>();
-        else if constexpr (kind != codec::Kind::number)
-            return {.has_keys = kind == codec::Kind::container && requires {typename T::key_type;
+        } else if constexpr (kind == codec::Kind::container) {
+            constexpr bool has_keys = requires { typename T::key_type; };
+            return {.has_keys = has_keys};
+        } else if constexpr (kind != codec::Kind::number) {
+            return {};
+        } else if constexpr (std::is_enum_v<T>) {
+            return {.bits = details_of<std::underlying_type_t<T>>().bits,
+                    .enumerators = enumerators_of<T>()};
+        } else {
+            return {.bits = std::is_same_v<T, bool> ? 1 : 8 * sizeof(T)};
+        }
     }
+
+    template <class T>
+    static ShapePart describe_time() {
+        ShapePart part = describe<typename T::rep>();
+        part.unit = std::to_string(T::period::num) + "/" + std::to_string(T::period::den) + " s";
+        if constexpr (requires { typename T::clock; }) {
+            if (std::is_same_v<typename T::clock, std::chrono::system_clock>) part.clock = "system";
+            if (std::is_same_v<typename T::clock, std::chrono::steady_clock>) part.clock = "steady";
+        }
+        return part;
+    }
+
+    template <class T>
+    static ShapePart::Kind container_kind() {
+        constexpr bool has_unique_keys = requires(T & all, typename T::value_type item) {
+            all.insert(std::move(item)).second;
+        };
+        constexpr bool has_values = requires { typename T::mapped_type; };
+        if (!has_unique_keys) return ShapePart::sequence;
+        return has_values ? ShapePart::map : ShapePart::set;
+    }
+
+    template <class T>
+    static ShapePart named(ShapePart part, std::vector<std::string> inner_names = {}) {
+        part.name = type_name<T>();
+        part.inner_names = std::move(inner_names);
+        return part;
+    }
+
+    DescribedType type_;
+    MemberDefaults defaults_;
+    std::map<const char*, std::uint32_t> places_;
 };
-else if constexpr (std::is_enum_v<T>) return {.bits = details_of<std::underlying_type_t<T>>().bits,
-                                              .enumerators = enumerators_of<T>()};
-else return {.bits = std::is_same_v<T, bool> ? 1 : 8 * sizeof(T)};
-}
-
-template <class T>
-static ShapePart describe_time() {
-    ShapePart part = describe<typename T::rep>();
-    part.unit = std::to_string(T::period::num) + "/" + std::to_string(T::period::den) + " s";
-    if constexpr (requires { typename T::clock; }) {
-        if (std::is_same_v<typename T::clock, std::chrono::system_clock>) part.clock = "system";
-        if (std::is_same_v<typename T::clock, std::chrono::steady_clock>) part.clock = "steady";
-    }
-    return part;
-}
-
-template <class T>
-static ShapePart::Kind container_kind() {
-    constexpr bool has_unique_keys = requires(T & all, typename T::value_type item) {
-        all.insert(std::move(item)).second;
-    };
-    constexpr bool has_values = requires { typename T::mapped_type; };
-    if (!has_unique_keys) return ShapePart::sequence;
-    return has_values ? ShapePart::map : ShapePart::set;
-}
-
-template <class T>
-static ShapePart named(ShapePart part, std::vector<std::string> inner_names = {}) {
-    part.name = type_name<T>();
-    part.inner_names = std::move(inner_names);
-    return part;
-}
-
-DescribedType type_;
-MemberDefaults defaults_;
-std::map<const char*, std::uint32_t> places_;
-}
-;
 
 }  // namespace little_raft::node::detail
 

@@ -30,10 +30,10 @@ constexpr bool has_bounded_container() {
 }
 
 template <class T>
-concept HashTable = codec::kind_of<T>
-== codec::Kind::container &&
-    ((requires { typename T::hasher; }) || (requires(const T& all) { all.bucket_count(); }) ||
-     has_further_hashed_index<T>);
+concept HashTable = (codec::kind_of<T> == codec::Kind::container) &&
+                    ((requires { typename T::hasher; }) ||
+                     (requires(const T& all) { all.bucket_count(); }) ||
+                     has_further_hashed_index<T>);
 template <class T>
 struct IsHashTable : std::bool_constant<HashTable<T>> {};
 
