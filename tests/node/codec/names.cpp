@@ -117,6 +117,17 @@ TEST_CASE("a_large_or_negative_enumerator_must_not_move") {
     CHECK(!ShapeChange::find_misreading(ShapeBuilder::shape_of<Large>(), of_last_release, ""));
 }
 
+TEST_CASE("enumerators_are_examined_within_the_range_of_their_type") {
+    enum class Byte : std::uint8_t { first, last = 255 };
+    enum class Letter : char { high = '\xff' };
+    enum class Wide : std::uint64_t { last = 1023, beyond = ~0ULL };
+    enum Narrow { minus = -2, plus = 1 };
+    CHECK(examined_enumerators<Byte>() == Enumerators{{0, "first"}, {255, "last"}});
+    CHECK(examined_enumerators<Letter>() == Enumerators{{255, "high"}});
+    CHECK(examined_enumerators<Wide>() == Enumerators{{1023, "last"}});
+    CHECK(stored_enumerator_names<Narrow>() == Names{"", "plus", "minus=-2"});
+}
+
 TEST_CASE("a_final_enumerator_that_moves_may_be_renamed") {
     enum class Counted { red, count };
     enum class Grown { red, green, count };

@@ -53,25 +53,29 @@ template <class Number, int first, int... offsets>
 std::integer_sequence<Number, static_cast<Number>(first + offsets)...> numbers_from(
     std::integer_sequence<int, offsets...>);
 
-/// The result is never destroyed, because another thread may read it while the process exits.
-inline const Enumerators& parse_enumerators(std::string_view signature, int first, int last) {
-    auto* const found = new Enumerators;
-    for (std::string& name : parse_names(signature, static_cast<std::size_t>(last - first + 1))) {
-        if (!name.empty()) found->emplace(first, std::move(name));
+inline Enumerators parse_enumerators(std::string_view signature, int first, std::size_t count) {
+    Enumerators found;
+    for (std::string& name : parse_names(signature, count)) {
+        if (!name.empty()) found.emplace(first, std::move(name));
         ++first;
     }
-    return *found;
+    return found;
+}
+
+/// The result is never destroyed, because another thread may read it while the process exits.
+inline const Enumerators& keep_enumerators(const char* signature, int first, std::size_t count) {
+    return *new Enumerators(parse_enumerators(signature, first, count));
 }
 
 /// Returns the enumerators from examined_min to examined_max.
 template <class Enum>
 const Enumerators& examined_enumerators() {
     constexpr int first = clamp_to_range<Enum, examined_min>();
-    constexpr int last = clamp_to_range<Enum, examined_max>();
+    constexpr int count = clamp_to_range<Enum, examined_max>() - first + 1;
     using Numbers = decltype(numbers_from<std::underlying_type_t<Enum>, first>(
-        std::make_integer_sequence<int, last - first + 1>()));
+        std::make_integer_sequence<int, count>()));
     static const Enumerators& found =
-        parse_enumerators(signature_with_numbers<Enum>(Numbers()), first, last);
+        keep_enumerators(signature_with_numbers<Enum>(Numbers()), first, count);
     return found;
 }
 
