@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include <set>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "little_raft/node/api/conditions.hpp"
@@ -154,6 +155,12 @@ TEST_CASE("command_digest_of_a_call_covers_custom_encodings") {
     CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("bob", "ann", 1)));
     CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("an", "nbob", 1)));
     CHECK(!CommandDigest::match(pay("ann", "bob", 1), pay("ann", "bob", 2)));
+    // A hash table has another order in another process.
+    using Cards = std::unordered_map<int, Custom>;
+    const Cards cards{{1, {"a"}}, {2, {"b"}}}, reversed{{2, {"b"}}, {1, {"a"}}};
+    REQUIRE(cards.begin()->first != reversed.begin()->first);
+    CHECK(of(cards) == of(reversed));
+    CHECK(!CommandDigest::match(of(cards), of(Cards{{1, {"b"}}, {2, {"a"}}})));
     // Version 0.8.0 may have made the first attempt, and other commands keep their digests.
     CHECK(CommandDigest::match(of(Custom{"1"}), CommandDigest::of(Custom{"1"})));
     CHECK(of(Command(order)) == CommandDigest::of(Command(order)));
@@ -166,6 +173,7 @@ TEST_CASE("command_digest_of_a_call_covers_custom_encodings") {
         Custom card;
         std::optional<Custom> voucher = {};
         int count = 1;
+        std::map<int, int> limits = {{1, 2}};
     };
     CHECK(of(Before{{"1"}}) == of(After{{"1"}}));
     CHECK(of(std::pair(Custom{"1"}, 2)) == 17751806884117311447u);

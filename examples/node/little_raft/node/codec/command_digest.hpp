@@ -101,11 +101,20 @@ class CommandDigest {
     template <class T>
     void add_items(Digest& digest, const T& all, int depth) {
         std::uint64_t sum = 0;
-        for (const typename T::value_type& item : all) {
-            if constexpr (requires { typename T::key_type; })
-                sum += of_item(item, depth);
-            else
-                digest.add_number(of_item(item, depth));
+        if constexpr (requires { typename T::key_type; }) {
+            std::uint64_t sum_of_encodings = 0;
+            for (const typename T::value_type& item : all) {
+                CommandDigest walk;
+                if (encodings_) walk.encodings_.emplace();
+                const std::uint64_t of_this = walk.of_item(item, depth);
+                sum += of_this;
+                is_partial_ |= walk.is_partial_;
+                if (encodings_ && walk.is_partial_)
+                    sum_of_encodings += walk.encodings_->add_number(of_this).value();
+            }
+            if (sum_of_encodings != 0) encodings_->add_number(sum_of_encodings);
+        } else {
+            for (const typename T::value_type& item : all) digest.add_number(of_item(item, depth));
         }
         digest.add_number(sum);
     }
