@@ -1,6 +1,8 @@
 // Clusters whose programs append fields to the state or have other initial states, in virtual time.
 //
 // Labels: slow nightly_only long_with_sanitizers
+#include <boost/circular_buffer.hpp>
+
 #include "little_raft/node/api/erased_machine.hpp"
 #include "tests/node/fixtures/loop_cluster.hpp"
 
@@ -58,6 +60,19 @@ struct NewShop {
 using SafeShop = NewShop<Counting::nothing>;
 using VersionedShop = NewShop<Counting::orders_in_version_2>;
 using CountingShop = NewShop<Counting::orders>;
+
+/// A ring buffer in a map loses its capacity when it is loaded.
+struct Recent {
+    using Command = OldShop::Command;
+    void apply(const Command& command) { rings.at(1).push_back(std::get<Order>(command).count); }
+    std::map<int, boost::circular_buffer<int>> rings = {{1, boost::circular_buffer<int>(3)}};
+};
+struct LongerRecent {
+    using Command = OldShop::Command;
+    void apply(const Command& command) { rings.at(1).push_back(std::get<Order>(command).count); }
+    decltype(Recent::rings) rings = Recent().rings;
+    int added = 0;
+};
 
 constexpr const char* passed = "have left the state's new fields at their defaults";
 constexpr const char* refused = "the field events of";
@@ -271,6 +286,7 @@ TEST_CASE("new_command_at_which_the_old_program_has_stopped_is_no_old_command") 
     shops.order(1);
     shops.run<SafeShop>(1);
     shops.run_for(1s);
+    shops.order(1);
     REQUIRE(shops.submit(1, GiftOrder{1, true}).kind == "done");
     shops.order(1);
     shops.run<OldShop>(1);
@@ -279,6 +295,23 @@ TEST_CASE("new_command_at_which_the_old_program_has_stopped_is_no_old_command") 
     REQUIRE(shops.serves(1));
     CHECK(shops[1].log.count(passed) == 1);
     CHECK(shop.events == 6);
+
+    // The thread must not run ahead from the old command into the new one.
+    const auto& in_thread = shops.run<NewShop<Counting::nothing, true>>(1);
+    REQUIRE(shops.serves(1));
+    CHECK(in_thread.events == 6);
+}
+
+TEST_CASE("new_field_may_come_from_the_first_state") {
+    Shops shops(1);
+    shops.install(1, SafeShop{.events = 9});
+    shops.begin();
+    shops.order(1);
+    shops.run<OldShop>(1);
+    shops.order(1);
+    const SafeShop& shop = shops.run<SafeShop>(1);
+    REQUIRE(shops.serves(1));
+    CHECK(shop.events == 9);
 }
 
 // ----- The initial state -------------------------------------------------------------------------
@@ -293,10 +326,35 @@ TEST_CASE("edited_initializer_does_not_change_the_replay") {
     REQUIRE(shops.serves(1));
     CHECK(edited.stock == 1000);
     CHECK(edited.orders.empty());
+    CHECK(shops[1].log.count("initial value of the field stock") == 1);
     const auto& grown = shops.run(1, NewShop<Counting::nothing, true>{.left = 5000, .events = 9});
     REQUIRE(shops.serves(1));
     CHECK(grown.left == 1000);
     CHECK(grown.events == 9);
+    shops.run(1, SafeShop{.events = 9});
+    REQUIRE(shops.serves(1));
+    CHECK(shops[1].log.count("is ignored") == 0);
+}
+
+TEST_CASE("first_state_that_would_not_load_whole_is_not_stored") {
+    Shops shops(1);
+    shops.install<Recent>(1);
+    shops.begin();
+    shops.order(1, 2);
+    const LongerRecent& grown = shops.run<LongerRecent>(1);
+    REQUIRE(shops.serves(1));
+    CHECK(grown.rings.at(1).size() == 2);
+}
+
+TEST_CASE("first_state_is_taken_after_the_migrations_to_its_version") {
+    Shops shops(1);
+    shops.install<OldShop>(1);
+    shops[1].service.version_min = shops[1].service.version_max = 2;
+    shops.begin();
+    const VersionedShop& shop = shops.run(1, VersionedShop{.left = 1});
+    REQUIRE(shops.serves(1));
+    CHECK(shop.left == 1000);
+    CHECK(shop.events == 105);
 }
 
 TEST_CASE("founders_and_newcomers_take_the_first_leaders_state") {
@@ -380,4 +438,26 @@ TEST_CASE("initial_value_of_a_new_field_is_kept_until_a_snapshot_has_that_field"
     REQUIRE(shops.serves(1));
     CHECK(edited.left == 999);
     CHECK(edited.events == 6);
+}
+
+TEST_CASE("newcomer_with_a_varying_initial_state_may_crash_at_any_step") {
+    bool has_crashed = true;
+    for (std::uint64_t steps = 1; has_crashed; ++steps) {
+        Shops shops(1);
+        shops.begin_with_old_program();
+        shops.order(1);
+        shops.start_joining(2);
+        shops.run(2, OldShop{.stock = 1});
+        has_crashed = false;
+        shops[2].volume.faults.crash = [&] {
+            has_crashed = true;
+            shops[2].process->is_alive = false;
+        };
+        shops[2].volume.faults.operations_until_crash = steps;
+        shops.ask(1, {.kind = Call::add, .member = learner(2)});
+        shops.run_for(500ms);
+        shops[2].volume.faults.operations_until_crash = 0;
+        const OldShop& shop = shops.run(2, OldShop{.stock = 2});
+        shops.wait_until([&] { return shop.stock == 999; });
+    }
 }

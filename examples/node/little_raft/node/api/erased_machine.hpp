@@ -212,8 +212,11 @@ void add_members(Service& service, M& machine) {
     service.write_unchecked = [&machine](StreamWriter& out) {
         codec::put(out, std::as_const(machine), 0);
     };
-    service.write_state = [&machine, initial = Capacities(machine)](StreamWriter& out) {
+    service.require_loadable = [&machine, initial = Capacities(machine)] {
         Capacities(machine).require_kept_by(initial);
+    };
+    service.write_state = [&machine, require = service.require_loadable](StreamWriter& out) {
+        require();
         codec::put(out, std::as_const(machine), 0);
     };
     // In place: a member that is newer than the snapshot keeps the value that `initial` gave it, as

@@ -138,6 +138,8 @@ struct Service {
     bool forks = false;                    ///< The engine sets it; see StateForks.
     /// Set if the node encodes the state: write_state without its checks, which read all of it.
     std::function<void(StreamWriter&)> write_unchecked = {};
+    /// Set with write_unchecked. It makes those checks, and throws as write_state does.
+    std::function<void()> require_loadable = {};
     StateHistory state_history = {};  ///< The engine sets it.
 
     ProgramVersions versions(std::uint64_t hold = 0) const {

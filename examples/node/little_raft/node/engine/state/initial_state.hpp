@@ -47,8 +47,12 @@ class InitialState {
  public:
     /// Service and executor outlive this. A larger state than `bytes_max` is not put into the log.
     InitialState(const Service& service, MachineExecutor& executor, DescribedType own,
-                 std::size_t bytes_max)
-        : service_(service), executor_(executor), own_(std::move(own)), bytes_max_(bytes_max) {}
+                 std::size_t bytes_max, Logger log)
+        : service_(service),
+          executor_(executor),
+          own_(std::move(own)),
+          bytes_max_(bytes_max),
+          log_(std::move(log)) {}
 
     // ----- The start -----------------------------------------------------------------------------
 
@@ -60,8 +64,10 @@ class InitialState {
             if (size > bytes_max_) throw std::length_error("the initial state is large");
         };
         try {
-            executor_.call_from_job(
-                [&] { own_bytes_ = encode_state(service_, bytes_max_, require_small); });
+            executor_.call_from_job([&] {
+                service_.require_loadable();
+                own_bytes_ = encode_state(service_, bytes_max_, require_small);
+            });
         } catch (const std::exception&) {
             own_bytes_.clear();  // The digests still describe it.
         }
@@ -114,6 +120,13 @@ class InitialState {
 
     /// Called after the migrations of the cluster's first entry. An equal state is left as it is.
     void take(FirstState first) {
+        if (first.version == service_.version_min)
+            if (const auto member = InitialValues::find_change(first.type, own_))
+                log_.warn(
+                    "this binary's initial value of {} is ignored, because every replica starts "
+                    "from the state with which the cluster began. Change that value with a "
+                    "command, and keep the settings of one replica outside the state",
+                    *member);
         if (first.bytes != own_bytes_ || first.version != service_.version_min)
             executor_.change([this, bytes = std::move(first.bytes)] { service_.load(bytes); });
     }
@@ -149,7 +162,8 @@ class InitialState {
         throw std::runtime_error(fmt::format(
             "the initial value of {} differs from that in {}, so replaying the log could give "
             "other results. Restore the earlier initial state, and change the value with a "
-            "command or in on_node_upgrade",
+            "command or in on_node_upgrade. If the value differs at each start and no command "
+            "depends on it, start once with --accept-changed-types, and run --admin snapshot",
             member, other));
     }
 
@@ -157,6 +171,7 @@ class InitialState {
     MachineExecutor& executor_;
     DescribedType own_, stored_type_;
     std::size_t bytes_max_;
+    Logger log_;
     std::string own_bytes_;  // Empty if the state is too large, or cannot be encoded.
     SharedBytes description_;
     bool awaits_first_state_ = false;

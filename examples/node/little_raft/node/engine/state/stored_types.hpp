@@ -48,7 +48,7 @@ class StoredTypes {
         if (storage.identity().empty())
             state_history_.previous = {};  // No entry has been applied here.
         else if (snapshot_index_ == Index{})
-            state_history_.first = find_first_state(storage);
+            find_first_state(storage);
     }
 
     /// Throws DiskError if the directory's file is damaged.
@@ -201,8 +201,8 @@ class StoredTypes {
     }
 
     /// Only the first beginning counts, as in ReplicatedState.
-    static std::optional<FirstState> find_first_state(const Storage& storage) {
-        std::optional<FirstState> first;
+    void find_first_state(const Storage& storage) {
+        std::optional<FirstState>& first = state_history_.first;
         bool has_begun = false;
         storage.follow_found_log([&](const Proposal& entry) {
             if (first) return;
@@ -212,7 +212,8 @@ class StoredTypes {
                 first = first_state_in(*beginning);
             has_begun |= entry.beginning().has_value();
         });
-        return first;
+        // A follower may apply the beginning before it has stored it. Nothing is replayed then.
+        if (!has_begun) state_history_.previous = {};
     }
 
     /// A damaged file prevents the start, except with --accept-changed-types.
