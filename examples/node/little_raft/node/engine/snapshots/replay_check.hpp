@@ -6,6 +6,8 @@
 #ifndef LITTLE_RAFT_NODE_REPLAY_CHECK_HPP
 #define LITTLE_RAFT_NODE_REPLAY_CHECK_HPP
 
+#include <deque>
+
 #include "../state/new_fields.hpp"
 #include "state_jobs.hpp"
 
@@ -98,14 +100,15 @@ class ReplayCheck {
 
     /// A state that cannot be encoded stops no replica, just as a failed snapshot does not.
     Finding examine(const std::vector<NewFields>& due, const OnBytes& on_bytes) try {
-        std::string bytes;
+        std::deque<char> bytes;  // A string would need twice the memory whenever it grows.
         state_.executor().call_from_job([&] {
-            bytes = encode_state(service_, Disk::tuning().block_bytes,
-                                 [&](std::uint64_t) { on_bytes(0); });
+            bytes = encode_state<std::deque<char>>(service_, Disk::tuning().block_bytes,
+                                                   [&](std::uint64_t) { on_bytes(0); });
         });
         const auto read = [&](std::uint64_t at, std::span<char> into) {
             on_bytes(into.size());
-            bytes.copy(into.data(), into.size(), static_cast<std::size_t>(at));
+            const auto from = bytes.begin() + static_cast<std::ptrdiff_t>(at);
+            std::copy(from, from + std::ssize(into), into.data());
         };
         for (const NewFields& fields : due) {
             StreamReader in(read, 0, bytes.size());

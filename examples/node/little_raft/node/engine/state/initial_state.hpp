@@ -17,12 +17,14 @@ namespace little_raft::node::detail {
 
 /// Encodes a state that the node saves field by field. `on_size` gets the size so far after each
 /// block, and may throw to end the work.
-inline std::string encode_state(const Service& service, std::size_t block_bytes,
-                                const std::function<void(std::uint64_t)>& on_size) {
-    std::string bytes;
+template <class Bytes = std::string>
+Bytes encode_state(const Service& service, std::size_t block_bytes,
+                   const std::function<void(std::uint64_t)>& on_size) {
+    Bytes bytes;
     const auto write = [&](std::uint64_t at, std::string_view block) {
         on_size(at + block.size());
-        bytes.replace(static_cast<std::size_t>(at), block.size(), block);
+        bytes.resize(std::max(bytes.size(), static_cast<std::size_t>(at) + block.size()));
+        std::copy(block.begin(), block.end(), bytes.begin() + static_cast<std::ptrdiff_t>(at));
     };
     StreamWriter out(write, {block_bytes});
     service.write_unchecked(out);
