@@ -17,12 +17,14 @@ namespace little_raft::node::detail {
 
 /// Encodes a state that the node saves field by field. `on_size` gets the size so far after each
 /// block, and may throw to end the work.
-inline std::string encode_state(const Service& service, std::size_t block_bytes,
-                                const std::function<void(std::uint64_t)>& on_size) {
-    std::string bytes;
+template <class Bytes = std::string>
+Bytes encode_state(const Service& service, std::size_t block_bytes,
+                   const std::function<void(std::uint64_t)>& on_size) {
+    Bytes bytes;
     const auto write = [&](std::uint64_t at, std::string_view block) {
         on_size(at + block.size());
-        bytes.replace(static_cast<std::size_t>(at), block.size(), block);
+        bytes.resize(std::max(bytes.size(), static_cast<std::size_t>(at) + block.size()));
+        std::copy(block.begin(), block.end(), bytes.begin() + static_cast<std::ptrdiff_t>(at));
     };
     StreamWriter out(write, {block_bytes});
     service.write_unchecked(out);
@@ -47,8 +49,12 @@ class InitialState {
  public:
     /// Service and executor outlive this. A larger state than `bytes_max` is not put into the log.
     InitialState(const Service& service, MachineExecutor& executor, DescribedType own,
-                 std::size_t bytes_max)
-        : service_(service), executor_(executor), own_(std::move(own)), bytes_max_(bytes_max) {}
+                 std::size_t bytes_max, Logger log)
+        : service_(service),
+          executor_(executor),
+          own_(std::move(own)),
+          bytes_max_(bytes_max),
+          log_(std::move(log)) {}
 
     // ----- The start -----------------------------------------------------------------------------
 
@@ -60,8 +66,10 @@ class InitialState {
             if (size > bytes_max_) throw std::length_error("the initial state is large");
         };
         try {
-            executor_.call_from_job(
-                [&] { own_bytes_ = encode_state(service_, bytes_max_, require_small); });
+            executor_.call_from_job([&] {
+                service_.require_loadable();
+                own_bytes_ = encode_state(service_, bytes_max_, require_small);
+            });
         } catch (const std::exception&) {
             own_bytes_.clear();  // The digests still describe it.
         }
@@ -114,6 +122,13 @@ class InitialState {
 
     /// Called after the migrations of the cluster's first entry. An equal state is left as it is.
     void take(FirstState first) {
+        if (first.version == service_.version_min)
+            if (const auto member = InitialValues::find_change(first.type, own_))
+                log_.warn(
+                    "this binary's initial value of {} is ignored, because every replica starts "
+                    "from the state with which the cluster began. Change that value with a "
+                    "command, and keep the settings of one replica outside the state",
+                    *member);
         if (first.bytes != own_bytes_ || first.version != service_.version_min)
             executor_.change([this, bytes = std::move(first.bytes)] { service_.load(bytes); });
     }
@@ -149,7 +164,8 @@ class InitialState {
         throw std::runtime_error(fmt::format(
             "the initial value of {} differs from that in {}, so replaying the log could give "
             "other results. Restore the earlier initial state, and change the value with a "
-            "command or in on_node_upgrade",
+            "command or in on_node_upgrade. If the value differs at each start and no command "
+            "depends on it, start once with --accept-changed-types, and run --admin snapshot",
             member, other));
     }
 
@@ -157,6 +173,7 @@ class InitialState {
     MachineExecutor& executor_;
     DescribedType own_, stored_type_;
     std::size_t bytes_max_;
+    Logger log_;
     std::string own_bytes_;  // Empty if the state is too large, or cannot be encoded.
     SharedBytes description_;
     bool awaits_first_state_ = false;
