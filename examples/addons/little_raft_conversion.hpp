@@ -85,7 +85,7 @@ class Converter {
  private:
     struct StoredField {
         Default initial;
-        std::uint64_t unknown_enumerators = 0;  // Bit N is set if only the other program names N.
+        std::vector<int> unknown_enumerators = {};  // Only the other program names these values.
     };
 
     struct Walk {
@@ -113,15 +113,14 @@ class Converter {
         }
     };
 
-    std::uint64_t unknown_enumerators(const std::string& path) const {
+    std::vector<int> unknown_enumerators(const std::string& path) const {
         const auto& known = own_->schema().layout.names;
         if (!stored_.names.contains(path) || !known.contains(path) || known.at(path).empty())
-            return 0;
-        const std::vector<std::string>&theirs = stored_.names.at(path), &ours = known.at(path);
-        std::uint64_t unknown = 0;
-        for (std::size_t i = 0; i < theirs.size() && i < reflection_detail::enumerator_limit; ++i)
-            if (!theirs[i].empty() && (i >= ours.size() || ours[i].empty()))
-                unknown |= std::uint64_t{1} << i;
+            return {};
+        const auto ours = reflection_detail::parse_stored_names(known.at(path));
+        std::vector<int> unknown;
+        for (const auto& theirs : reflection_detail::parse_stored_names(stored_.names.at(path)))
+            if (!ours.contains(theirs.first)) unknown.push_back(theirs.first);
         return unknown;
     }
 
@@ -150,7 +149,10 @@ class Converter {
     bool step_over_field(Walk& walk, const Field& field, const StoredField& stored) const {
         if (field.form == Form::number) {
             const std::uint64_t value = walk.take_number(field.size);
-            return value >= 64 || (stored.unknown_enumerators >> value & 1) == 0;
+            const std::uint64_t bits = ~std::uint64_t{} >> (64 - 8 * field.size);
+            return std::none_of(
+                stored.unknown_enumerators.begin(), stored.unknown_enumerators.end(),
+                [&](int unknown) { return (static_cast<std::uint64_t>(unknown) & bits) == value; });
         }
         if (field.form == Form::variant) {
             const auto index = static_cast<std::size_t>(walk.take_number(1));
@@ -183,7 +185,7 @@ class Converter {
         if (own.size() != stored_fields_[at].size()) return 0;
         std::size_t size = 0;
         for (std::size_t i = 0; i < own.size(); ++i) {
-            if (own[i].form != Form::number || stored_fields_[at][i].unknown_enumerators != 0)
+            if (own[i].form != Form::number || !stored_fields_[at][i].unknown_enumerators.empty())
                 return 0;
             size += own[i].size;
         }

@@ -64,12 +64,11 @@ struct Layout {
     std::optional<std::string> conflict_with(const Layout& stored, Appending members) const {
         for (const auto& [path, old_names] : stored.names) {
             if (!names.contains(path)) continue;
-            const std::vector<std::string>& now = names.at(path);
-            for (std::size_t i = 0; i < old_names.size(); ++i) {
-                const bool stays =
-                    old_names[i].empty() || (i < now.size() && now[i] == old_names[i]);
-                if (!stays && std::count(now.begin(), now.end(), old_names[i]) > 0)
-                    return "'" + old_names[i] + "' has moved";
+            const auto now = reflection_detail::parse_stored_names(names.at(path));
+            for (const auto& [number, name] : reflection_detail::parse_stored_names(old_names)) {
+                if (now.contains(number) && now.at(number) == name) continue;
+                for (const auto& other : now)
+                    if (other.second == name) return "'" + name + "' has moved";
             }
         }
         for (const auto& [path, kind] : stored.kinds) {
@@ -296,7 +295,7 @@ class LayoutInspector : public encoding_detail::Inspector {
         layout.kinds[path] = kind_of<X>();
         layout.names[part().path].push_back(name_of(value));
         if constexpr (std::is_enum_v<X>)
-            layout.names[path] = reflection_detail::enumerator_names<X>();
+            layout.names[path] = reflection_detail::stored_enumerator_names<X>();
         if constexpr (form<X> == Form::variant)
             layout.names[path] = {std::string(reflection_detail::type_name<Parts>())...};
         Field field = field_of<X>();

@@ -148,6 +148,8 @@ struct RenamedLease {
 };
 enum class Sparse { low = 0, high = 2 };
 enum class Dense { low, middle, high };
+enum class Code : std::int16_t { ok = 200, missing = 404 };
+enum class MoreCodes : std::int16_t { unset = -1, ok = 200, created = 201, missing = 404 };
 
 struct Stats {
     int sales = 0;
@@ -314,6 +316,12 @@ TEST_CASE("a struct in the middle of the state cannot grow") {
 TEST_CASE("an enumerator that fills a gap is new too") {
     CHECK(restored<Sparse>(snapshot_of(Dense::high)) == Sparse::high);
     CHECK(fault_of<Sparse>(snapshot_of(Dense::middle)) == Contains("needs the newer binary"));
+}
+
+TEST_CASE("a large or negative enumerator can be new") {
+    CHECK(restored<Code>(snapshot_of(MoreCodes::missing)) == Code::missing);
+    for (const MoreCodes code : {MoreCodes::unset, MoreCodes::created})
+        CHECK(fault_of<Code>(snapshot_of(code)) == Contains("needs the newer binary"));
 }
 
 TEST_CASE("other arguments for the constructor are not a change of the type") {

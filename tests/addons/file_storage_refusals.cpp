@@ -132,6 +132,9 @@ enum class Kind { deposit, withdrawal };
 enum class Inserted { deposit, interest, withdrawal };
 enum class Appended { deposit, withdrawal, interest };
 enum class Numbered { deposit = 0, interest = 2, withdrawal = 1 };
+enum class Large { deposit = 100, withdrawal };
+enum class LargeInserted { deposit = 100, interest, withdrawal };
+enum class LargeExtended { interest = 99, deposit, withdrawal };
 
 /// The content of log.types in 0.8.0.
 struct LayoutWithoutNames {
@@ -296,6 +299,12 @@ TEST_CASE("an enumerator may be appended, but not inserted") {
     CHECK(first_in<Numbered>(disk) == Numbered::withdrawal);
     MemoryDisk lists = disk_with(std::vector<Kind>{});
     CHECK_THROWS_WITH(Files<std::vector<Inserted>>{lists}, Contains("has moved"));
+}
+
+TEST_CASE("a large enumerator must keep its value too") {
+    MemoryDisk disk = disk_with(Large::withdrawal);
+    CHECK_THROWS_WITH(Files<LargeInserted>{disk}, Contains("'withdrawal' has moved"));
+    CHECK(first_in<LargeExtended>(disk) == LargeExtended::withdrawal);
 }
 
 TEST_CASE("the unit of a duration and the size of an array belong to the type") {

@@ -75,10 +75,11 @@ TEST_CASE("names_are_the_same_in_the_signatures_of_both_compilers") {
         "(& U<{anonymous}::A>::object.value.main()::A::b2), (A::E)-3, A::red}]";
     const char* of_clang = "f() [Values = <&object.value.limit, &object.value.b2, -3, red>]";
     for (const char* signature : {of_gcc, of_clang}) {
-        CHECK(parse_names(signature, 4) == Names{"limit", "b2", "", "red"});
-        CHECK(parse_names(signature, 3).empty());
+        CHECK(little_raft::reflection_detail::parse_names(signature, 4) ==
+              Names{"limit", "b2", "", "red"});
+        CHECK(little_raft::reflection_detail::parse_names(signature, 3).empty());
     }
-    CHECK(parse_names("f", 1).empty());
+    CHECK(little_raft::reflection_detail::parse_names("f", 1).empty());
 }
 
 TEST_CASE("a_name_at_another_position_is_a_misreading") {

@@ -154,7 +154,9 @@ TEST_CASE("enumerators_are_read_from_the_signatures_of_both_compilers") {
             text += ", " + number + std::to_string(value);
         return text + end;
     };
-    const auto parse = [](const std::string& text) { return parse_enumerators(text, -1, 64); };
+    const auto parse = [](const std::string& text) {
+        return little_raft::reflection_detail::parse_enumerators(text, -1, 64);
+    };
     const std::string of_gcc = "f() [with auto ...Values = {(A<1, 2>::E)0, A<1, 2>::red7";
     const std::string of_clang = "f() [Values = <(anonymous namespace)::red, 1";
     CHECK(parse(signature(of_gcc, "(A<1, 2>::E)", 64, "}]")) == Enumerators{{0, "red7"}});

@@ -13,14 +13,10 @@ namespace little_raft::node::detail {
 
 using reflection_detail::count_fields;
 using reflection_detail::count_plain_fields;
-using reflection_detail::enum_with_value;
-using reflection_detail::enumerator_limit;
 using reflection_detail::field_names;
 using reflection_detail::FieldCount;
 using reflection_detail::HasOpaqueBase;
 using reflection_detail::NoField;
-using reflection_detail::parse_names;
-using reflection_detail::signature_with_values;
 using reflection_detail::TakesInitializers;
 using reflection_detail::type_name;
 using reflection_detail::with_fields;

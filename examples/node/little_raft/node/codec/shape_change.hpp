@@ -104,8 +104,8 @@ class ShapeChange {
 
     static std::optional<std::string> find_moved_enumerator(const ShapePart& source,
                                                             const ShapePart& target) {
-        const Enumerators had = parse_stored_enumerators(source.inner_names),
-                          has = parse_stored_enumerators(target.inner_names);
+        const Enumerators had = parse_stored_names(source.inner_names),
+                          has = parse_stored_names(target.inner_names);
         for (const auto& [from, name] : had)
             for (const auto& [to, new_name] : has) {
                 if (name != new_name || from == to) continue;
