@@ -168,6 +168,18 @@ void check_second_write_before_cluster_version_7() {
     CHECK_THROWS_AS(table.restart(), little_raft::node::detail::DatabaseNeedsRebuild);
 }
 
+template <class Table>
+void check_migration_in_the_first_entry() {
+    Driven<Table> table;
+    table.cluster_version = little_raft::node::detail::version_of_programs;
+    CHECK(table.migrate([&](Context context) {
+        table.put(context, "a", "1");
+        table.put(context, "b", table.find("a"));
+    }) == "done");
+    table.restart();
+    CHECK(table.find("b") + table.position() == "1ab:1");
+}
+
 /// It keeps its database in a subdirectory, and the value of "a" in memory.
 template <class Table>
 struct Caching : Table {
@@ -216,6 +228,7 @@ void check_several_writes() {
     SUBCASE("an exception undoes them") { check_exceptions_undo_several_writes<Table>(); }
     SUBCASE("the replica stops") { check_a_replica_that_stops_keeps_no_write<Table>(); }
     SUBCASE("cluster version 6") { check_second_write_before_cluster_version_7<Table>(); }
+    SUBCASE("the log's first entry") { check_migration_in_the_first_entry<Table>(); }
     SUBCASE("a cache") { check_caches_forget_undone_writes<Table>(); }
 }
 

@@ -59,7 +59,7 @@ Answer run_command(M& machine, const NodeApplyContext& context, const auto& run)
 /// Nothing stays of a migration that fails, so that a fixed binary runs it again.
 template <GroupsWrites M>
 void migrate_with_grouped_writes(M& machine, const NodeApplyContext& context) try {
-    CommandWrites::Group group(machine.node_writes(), context);
+    auto group = CommandWrites::Group::of_migration(machine.node_writes(), context);
     machine.on_node_upgrade(context);
     if (const auto reason = group.commit(/*has_thrown=*/false)) throw CommandError(*reason);
 } catch (...) {

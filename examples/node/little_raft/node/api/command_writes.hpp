@@ -26,6 +26,14 @@ class CommandWrites {
             if (context.number != 0 && context.cluster_version >= version_of_whole_commands)
                 writes_.group_.emplace(context);
         }
+        /// A new machine is migrated to the version at which its cluster has begun in the log's
+        /// first entry, before any raise of the cluster version. That migration only catches up
+        /// with the founders' schema, so no other replica has to run it by the same rules.
+        static Group of_migration(CommandWrites& writes, NodeApplyContext context) {
+            if (context.cluster_version < minimum_cluster_version)
+                context.cluster_version = version_of_whole_commands;
+            return {writes, context};
+        }
         Group(const Group&) = delete;
         ~Group() {
             if (writes_.group_) writes_.discard();
