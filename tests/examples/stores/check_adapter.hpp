@@ -149,6 +149,50 @@ void check_import() {
 }
 
 template <class Table>
+void check_versions_with_an_absent_member() {
+    using Machine = Journal<Table>;
+    using little_raft::node::detail::version_of_strict_commands;
+    little_raft::NodeTestCluster<Machine> cluster(
+        {.configure = [](std::size_t index, little_raft::NodeOptions& options) {
+            be_patient(index, options);
+            options.cluster_version_max = version_of_strict_commands;
+            options.hold_version = 2;
+        }});
+    for (const std::size_t index : {0U, 1U, 2U}) {
+        cluster.stop(index);
+        cluster.options(index).cluster_version_max = UINT64_MAX;
+    }
+    const auto start_two = [&] {
+        for (const std::size_t index : {0U, 1U}) cluster.restart(index);
+    };
+    SUBCASE("the first command of a new cluster may write twice") {
+        for (const std::size_t index : {0U, 1U, 2U})
+            std::filesystem::remove_all(cluster.options(index).directory);
+        // The founders have to meet. The third then fails during the first election, which is slow.
+        cluster.options(2).election_timeout = std::chrono::minutes(1);
+        start_two();
+        cluster.restart(2);
+        for (const std::size_t index : {0U, 1U})
+            cluster.delay(index, std::chrono::milliseconds(50));
+        wait_until([&] { return cluster[0].status().raft.term > little_raft::Term{}; });
+        cluster.kill(2);
+        cluster[0].submit("ab").get();
+        cluster.restart(2);
+        CHECK(cluster[2].read(&Machine::text).get() == "ab");
+    }
+    SUBCASE("an existing cluster waits, and then raises its cluster version before it migrates") {
+        start_two();
+        cluster[0].submit("a").get();
+        CHECK(cluster[0].status().cluster_version == version_of_strict_commands);
+        auto release = cluster[cluster.leader()].release_version();
+        cluster.restart(2);
+        release.get();
+        const auto migrated = [](const Machine& machine) { return machine.find("migrated"); };
+        CHECK(cluster[2].read(migrated).get() == "once");
+    }
+}
+
+template <class Table>
 void check_commands_during_verify() {
     Gate gates[2];
     little_raft::NodeTestCluster<SlowDigest<Table>> cluster(

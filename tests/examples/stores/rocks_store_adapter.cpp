@@ -38,6 +38,9 @@ TEST_CASE_TEMPLATE("timers, migrations and commands may write nothing", T, Table
 TEST_CASE_TEMPLATE("imported data is migrated, and reaches a new replica", T, Table, KeyedTable) {
     check_import<T>();
 }
+TEST_CASE("an absent member holds back the cluster version, except in a new cluster") {
+    check_versions_with_an_absent_member<Table>();
+}
 TEST_CASE("commands are answered during verify") { check_commands_during_verify<Table>(); }
 
 TEST_CASE_TEMPLATE("a write past the batch is an error", T, Table, KeyedTable) {

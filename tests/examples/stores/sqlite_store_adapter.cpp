@@ -43,6 +43,9 @@ TEST_CASE("timers, migrations and commands may write nothing") {
     check_timers_and_migrations<Table>();
 }
 TEST_CASE("imported data is migrated, and reaches a new replica") { check_import<Table>(); }
+TEST_CASE("an absent member holds back the cluster version, except in a new cluster") {
+    check_versions_with_an_absent_member<Table>();
+}
 TEST_CASE("commands are answered during verify") { check_commands_during_verify<Table>(); }
 
 TEST_CASE("commands are answered during a copy") {

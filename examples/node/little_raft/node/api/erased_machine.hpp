@@ -144,6 +144,7 @@ void add_database(Service& service, M& machine) {
         .checkpoint = nullptr,
         .position = [&machine] { return std::string(std::as_const(machine).position()); },
         .close = [&machine] { machine.close(); }};
+    service.groups_writes = GroupsWrites<M>;
     detail::add_checkpoint(*service.database, machine);
     if constexpr (declares_unchanging_files<M>())
         service.database->never_changes = [](std::string_view name) {

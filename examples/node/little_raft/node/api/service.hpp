@@ -93,6 +93,8 @@ struct Service {
     std::function<void(StreamReader&)> read_state = {};
     bool streams_off_loop = false;  ///< A snapshot job may call write_state and read_state.
     std::optional<DatabaseCalls> database = {};
+    /// The machine is on an adapter, where a low cluster version can leave half of a command.
+    bool groups_writes = false;
 
     // The rest is optional.
     std::function<std::optional<WallTime>()> next_timer = {};

@@ -9,6 +9,7 @@
 #ifndef LITTLE_RAFT_NODE_UPGRADES_HPP
 #define LITTLE_RAFT_NODE_UPGRADES_HPP
 
+#include "../../cluster/version_gate.hpp"
 #include "registrar.hpp"
 #include "version_releases.hpp"
 
@@ -121,10 +122,18 @@ class Upgrades {
         const Holds holds =
             std::exchange(released_, 0) >= next ? Holds::are_released : Holds::count;
         if (!leads() || cluster_.version < minimum_cluster_version || cluster_.identity.empty() ||
-            survey.agreed(holds) < next)
+            survey.agreed(holds) < next || awaits_cluster_version())
             return false;
         proposals_.add({}, {.sequence = next, .command = RaiseNodeVersion{next}});
         return true;
+    }
+
+    /// The last member of a rolling upgrade may allow both versions at once. The cluster version
+    /// goes first, because a migration with several writes needs it.
+    bool awaits_cluster_version() const {
+        return service_.groups_writes &&
+               cluster_version_to_propose(cluster_.version, minimum_cluster_version, context_.view,
+                                          peers_);
     }
 
     const EngineContext<Env>& context_;
