@@ -112,6 +112,19 @@ TEST_CASE("db() sees each write that has returned") {
     CHECK(store.contents() + store.position() == "a1b2c3ab:1");
 }
 
+TEST_CASE("a command can be undone although an earlier one has called db()") {
+    Tallies store;
+    store.submit([&](Context context) {
+        store.db();
+        store.put(context, "a", "1");
+    });
+    CHECK(store.submit([&](Context context) {
+        store.put(context, "b", "2");
+        fail_to_write(store, context);
+    }) == "no funds");
+    CHECK(store.contents() == "a1");
+}
+
 TEST_CASE("no restart serves a part of a command that has called db()") {
     Tallies store;
     const Scratch killed;

@@ -21,8 +21,10 @@ class RocksOverlay {
     explicit RocksOverlay(const rocksdb::Comparator* comparator)
         : precedes_{comparator}, values_(precedes_), deleted_ranges_(precedes_) {}
 
+    /// It replaces the key too, because a comparator may find keys with different bytes equal.
     void set(std::string_view key, Value value) {
-        values_.insert_or_assign(std::string(key), std::move(value));
+        const auto [first, last] = values_.equal_range(key);
+        values_.emplace_hint(values_.erase(first, last), key, std::move(value));
     }
 
     /// `end` does not precede `begin`.
