@@ -1,5 +1,6 @@
-# Adds the tests of an example store as the group STORE: STORE.NAME for each test of crashes.py, and STORE.check_node for
-# STORE_check.cpp, STORE_adapter.cpp and STORE_habits.cpp. The last arguments are the libraries of its database.
+# Adds the tests of an example store as the group STORE: STORE.NAME for each test of crashes.py, STORE.kills_between_writes for
+# STORE_split.cpp, and STORE.check_node for STORE_check.cpp, STORE_adapter.cpp and STORE_habits.cpp. The last arguments are the
+# libraries of its database.
 function(little_raft_add_store_tests store)
     set(program little_raft_${store})
     set(script "${CMAKE_CURRENT_SOURCE_DIR}/crashes.py")
@@ -11,6 +12,12 @@ function(little_raft_add_store_tests store)
         set_tests_properties(${store}.${name} PROPERTIES SKIP_RETURN_CODE 77)
     endforeach()
 
+    add_executable(${store}_split ${store}_split.cpp)
+    target_link_libraries(${store}_split PRIVATE little_raft::node_compiled little_raft_test_settings ${ARGN})
+    target_include_directories(${store}_split PRIVATE "${PROJECT_SOURCE_DIR}")
+    little_raft_add_test(${store}.kills_between_writes ${store} crashes.py CASE kills WAITS
+                         DEPENDS ${store}_split COMMAND Python3::Interpreter "${script}" $<TARGET_FILE:${store}_split> kills)
+
     add_executable(${store}_check ${store}_check.cpp ${store}_adapter.cpp ${store}_habits.cpp)
     target_link_libraries(${store}_check PRIVATE little_raft::node_compiled little_raft::node_testing little_raft_test_main ${ARGN})
     little_raft_add_test(${store}.check_node ${store} ${store}_check.cpp LABELS nightly_only
@@ -20,7 +27,7 @@ endfunction()
 if(TARGET little_raft_rocks_store)
     little_raft_add_store_tests(rocks_store little_raft::node_rocksdb)
     target_sources(rocks_store_check PRIVATE rocks_store_commands.cpp rocks_store_host_errors.cpp rocks_store_wal.cpp
-                   rocks_store_writes.cpp)
+                   rocks_store_writes.cpp rocks_store_overlay.cpp)
     # Its disk replaces functions that sanitizers replace too.
     add_executable(rocks_power rocks_power.cpp "${PROJECT_SOURCE_DIR}/tests/support/broken_disk.cpp")
     target_link_libraries(rocks_power PRIVATE little_raft::node_rocksdb little_raft_test_main ${CMAKE_DL_LIBS})

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """crashes.py PROGRAM NAME runs test_NAME: three replicas of a store under writes, with kills or full disks.
 
-PROGRAM is rocks_store or sqlite_store.
+PROGRAM is rocks_store or sqlite_store. With the suffix _split, it is the variant whose appends write several times.
 """
 import contextlib
 import fnmatch
@@ -27,7 +27,7 @@ FULL, WITHIN_CHECKPOINT = {
                     "checkpoint*.tmp"),
     "sqlite_store": (re.compile(b"No space left|waiting for free disk space|database or disk is full|disk I/O error"),
                      "checkpoint*.tmp/*/store.db"),
-}[os.path.basename(PROGRAM)]
+}[os.path.basename(PROGRAM).removesuffix("_split")]
 
 
 def stops_within(c, i, pattern):
