@@ -80,12 +80,12 @@ class SqliteTimeZoneHook {
     /// False if this build of SQLite has no such callback, or if other code has replaced it.
     bool works() const {
         const Probe probe = run_probe();
-        if (probe == Probe::out_of_memory) throw std::bad_alloc();
+        if (probe == Probe::lacks_memory) throw std::bad_alloc();
         return probe == Probe::reached;
     }
 
  private:
-    enum class Probe { reached, bypassed, out_of_memory };
+    enum class Probe { reached, bypassed, lacks_memory };
     using Lock = std::unique_ptr<sqlite3_mutex, void (*)(sqlite3_mutex*)>;
 
     static Lock lock_all_libraries() {
@@ -149,12 +149,12 @@ class SqliteTimeZoneHook {
     Probe run_probe() const noexcept {
         Request request{nullptr, false};
         void* outer = pthread_getspecific(key());
-        if (pthread_setspecific(key(), &request) != 0) return Probe::out_of_memory;
+        if (pthread_setspecific(key(), &request) != 0) return Probe::lacks_memory;
         const int code = sqlite3_step(probe_.get());
         sqlite3_reset(probe_.get());
         pthread_setspecific(key(), outer);
         if (request.is_reached) return Probe::reached;
-        return code == SQLITE_NOMEM ? Probe::out_of_memory : Probe::bypassed;
+        return code == SQLITE_NOMEM ? Probe::lacks_memory : Probe::bypassed;
     }
 
     static inline std::atomic<Shared*> shared_ = nullptr;
