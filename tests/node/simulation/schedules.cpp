@@ -78,7 +78,9 @@ Values drawn_values(const Setup& setup) {
         // It concerns only the admin socket.
         change_timeout_is_total,
         // The simulation runs in one process. The tests of snapshots by fork use real ones.
-        fork_snapshots] = NodeOptions();
+        fork_snapshots,
+        // The simulation has no HTTP.
+        allowed_hosts] = NodeOptions();
     Values values;
     auto add = [&](const char* name, auto value) {
         values[name] = static_cast<std::int64_t>(value);

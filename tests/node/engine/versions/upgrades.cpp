@@ -13,6 +13,10 @@ struct Introductions {
     const Introduction* introduction_of(ReplicaId id) const {
         return said.contains(id.value) ? &said.at(id.value) : nullptr;
     }
+    const Introduction& introduction() const { return said.at(1); }
+    std::uint64_t cluster_version_of(ReplicaId id) const {
+        return said.contains(id.value) ? said.at(id.value).version_max : first_cluster_version;
+    }
     void announce_program(const ProgramNotice& notice) { said[1].program = notice; }
     void start(std::uint64_t id, const ProgramVersions& versions) {
         said[id] = {.version_max = latest_cluster_version, .program = ProgramNotice{versions}};
@@ -23,8 +27,9 @@ struct Introductions {
 
 /// Replica 1 is new, and leads. All three programs have the same version.
 struct Rising {
-    explicit Rising(std::uint64_t version = 2, std::optional<std::uint64_t> own_hold = {})
-        : version_max(version), options{.hold_version = own_hold} {
+    explicit Rising(std::uint64_t version = 2, std::optional<std::uint64_t> own_hold = {},
+                    bool has_adapter = false)
+        : version_max(version), groups_writes(has_adapter), options{.hold_version = own_hold} {
         options.election_timeout = 1s;
         view.establish({three_voters});
         for (std::uint64_t id = 1; id <= 3; ++id) members.start(id, {1, version});
@@ -75,9 +80,12 @@ struct Rising {
     }
 
     std::uint64_t version_max;
+    bool groups_writes;
     SimulatedProcess process;
-    DrivenMachine replica{process, "/data",
-                          [this](Service& made) { made.version_max = version_max; }};
+    DrivenMachine replica{process, "/data", [this](Service& made) {
+                              made.version_max = version_max;
+                              made.groups_writes = groups_writes;
+                          }};
     NodeOptions options;
     ScriptedView view;
     TransportCounters counters;
@@ -360,4 +368,12 @@ TEST_CASE("release_that_has_not_taken_effect_leaves_the_hold_in_force") {
         site.members.start(2, {1, 2});
     }
     CHECK(site.rise() == 1);
+}
+
+TEST_CASE("version_of_a_machine_on_an_adapter_rises_after_the_cluster_version") {
+    Rising site(2, {}, /*has_adapter=*/true);
+    site.replica.begin_cluster(version_of_whole_commands - 1);
+    CHECK(site.rise() == 1);
+    site.replica.apply({.command = RaiseClusterVersion{latest_cluster_version}});
+    CHECK(site.rise() == 2);
 }
