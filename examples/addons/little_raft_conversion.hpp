@@ -149,10 +149,11 @@ class Converter {
     bool step_over_field(Walk& walk, const Field& field, const StoredField& stored) const {
         if (field.form == Form::number) {
             const std::uint64_t value = walk.take_number(field.size);
-            const std::uint64_t bits = ~std::uint64_t{} >> (64 - 8 * field.size);
-            return std::none_of(
-                stored.unknown_enumerators.begin(), stored.unknown_enumerators.end(),
-                [&](int unknown) { return (static_cast<std::uint64_t>(unknown) & bits) == value; });
+            for (const int unknown : stored.unknown_enumerators) {
+                const std::uint64_t bits = ~std::uint64_t{} >> (64 - 8 * field.size);
+                if ((static_cast<std::uint64_t>(unknown) & bits) == value) return false;
+            }
+            return true;
         }
         if (field.form == Form::variant) {
             const auto index = static_cast<std::size_t>(walk.take_number(1));
