@@ -1,6 +1,7 @@
 // How types are classified, and what the searches find among their parts.
 #include <doctest/doctest.h>
 
+#include <bitset>
 #include <boost/multi_index/hashed_index.hpp>
 #include <boost/multi_index/identity.hpp>
 #include <boost/multi_index/ordered_index.hpp>
@@ -40,6 +41,9 @@ struct EncodesView {
 };
 struct Explicit {
     explicit Explicit() = default;
+};
+struct Numbered {
+    explicit Numbered(int) {}
 };
 struct Branches {
     std::vector<Branches> below;
@@ -87,6 +91,8 @@ TEST_CASE("a_result_that_points_elsewhere_is_found_at_any_depth") {
                      std::pair<int, const std::string&>, std::variant<int, const Seat*>,
                      std::expected<std::string_view, int>, Holds<std::vector<std::string_view>>,
                      Holds<const std::string&>, Holds<const char* [2]>, EncodesView>);
+    CHECK(all_borrow<Holds<const Numbered&>, Holds<Numbered&>, std::vector<bool>::reference>);
+    CHECK(none_borrows<Holds<const Numbered>, std::vector<bool>, std::bitset<8>, bool>);
     CHECK(none_borrows<void, Names, codec_tests::Everything, Branches, DerivedSeat, std::queue<int>,
                        std::shared_ptr<const Names>, std::unique_ptr<int>, Holds<const int>,
                        Holds<int[2]>, std::optional<int>, Holds<const Explicit>, Holds<int (*)()>>);

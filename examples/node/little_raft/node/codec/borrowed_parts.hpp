@@ -4,29 +4,40 @@
 #define LITTLE_RAFT_NODE_BORROWED_PARTS_HPP
 
 #include <ranges>
+#include <vector>
 
 #include "type_search.hpp"
 
 namespace little_raft::node::detail {
 
-template <class... Members>
-constexpr bool have_defaults(codec::TypeList<Members...>) {
-    return (reflection_detail::TakesInitializers<std::array<Members, 1>> && ...);
+template <class T>
+constexpr bool has_constant_addresses() {
+    using Fields = std::make_index_sequence<reflection_detail::count_plain_fields<T>()>;
+    return !std::string_view(reflection_detail::signature_with_fields<T>(Fields())).empty();
 }
 
-/// Parts shows a reference member as a value, but such a struct cannot be made from defaults.
+/// Parts shows a reference member as a value, but its address is not a constant. Nor is that of a
+/// bit-field, which the other conditions exclude.
 template <class T>
-concept HasReferenceMember =
-    (codec::structure_of<T> == codec::Kind::plain_struct) && !std::is_move_assignable_v<T> &&
-    !(requires { T{}; }) && detail::have_defaults(codec::PartsInMemory<T>());
+concept HasReferenceMember = (codec::structure_of<T> == codec::Kind::plain_struct) &&
+                             !std::is_move_assignable_v<T> && !(requires { T{}; }) &&
+                             !detail::has_constant_addresses<T>();
+
+/// With libc++, even a const vector returns such a proxy.
+template <class T>
+inline constexpr bool is_bit_reference = std::is_class_v<T> &&
+                                         (std::is_same_v<T, std::vector<bool>::reference> ||
+                                          std::is_same_v<T, std::vector<bool>::const_reference>);
 
 template <class T>
 concept PointsToData = std::is_pointer_v<T> && !std::is_function_v<std::remove_pointer_t<T>>;
 
 template <class T>
 concept PointsElsewhere = PointsToData<T> || std::is_reference_v<T> ||
-    codec::is_a<T, std::reference_wrapper> || std::input_iterator<T> || HasReferenceMember<T> ||
-    (std::ranges::view<T> && !codec::is_a<T, std::optional>);
+                          codec::is_a<T, std::reference_wrapper> || std::input_iterator<T> ||
+                          HasReferenceMember<T> ||
+                          (std::ranges::view<T> && !codec::is_a<T, std::optional>) ||
+                          is_bit_reference<T>;
 
 template <class T>
 struct IsBorrowed : std::bool_constant<PointsElsewhere<std::remove_all_extents_t<T>>> {};
