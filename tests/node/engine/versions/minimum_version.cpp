@@ -87,6 +87,23 @@ TEST_CASE("minimum_version_is_not_taken_from_an_entry_that_was_never_committed")
     cluster.wait_until([&] { return cluster.version_of(1) == latest_cluster_version; });
 }
 
+TEST_CASE("minimum_version_is_skipped_on_an_adapter_unless_the_log_has_reached_it") {
+    for (const std::uint64_t version : {first_cluster_version, minimum_cluster_version}) {
+        CAPTURE(version);
+        OldCluster cluster(version, {});
+        cluster.for_each([](LoopSite& site) { site.functions.groups_writes = true; });
+        // The leader crashed after it had recorded the version, and before it stored the entry.
+        cluster.write(1,
+                      [](auto& storage) { storage.raise_cluster_version(latest_cluster_version); });
+        cluster.start(1);
+        cluster.start(2);
+        CHECK(cluster.finish(1, {Call::submit, "a"}).text == "a");
+        REQUIRE(cluster[1].status().raft.role == Role::leader);
+        const bool is_new = version == first_cluster_version;
+        CHECK(cluster.version_of(1) == (is_new ? latest_cluster_version : version));
+    }
+}
+
 TEST_CASE("minimum_version_is_raised_in_a_full_log") {
     for (const bool saves : {true, false}) {
         CAPTURE(saves);
