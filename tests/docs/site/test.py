@@ -184,6 +184,22 @@ def check_search_prefers_the_guide(browser, screen):
     for query in "snapshot", "backup", "leader":
         results = search(browser, query)[:3]
         assert sum("/examples/guide/" in url and "/changelog" not in url for url in results) >= 2, f"{query} leads to {results}"
+    for query in "AllMembers", "AnsweringMachine", "database adapter":  # The changelog has these in its headings.
+        assert "/changelog" not in search(browser, query)[0], f"{query} leads to the changelog"
+
+
+def check_search_for_other_spellings(browser, screen):
+    open_search(browser)
+    expected = [search(browser, term) for term in ("PreVote", "CheckQuorum", "ReadIndex")]
+    assert [search(browser, query) for query in ("Pre-Vote", "check quorum", "read index")] == expected
+
+
+def check_search_puts_a_qualified_name_first(browser, screen):
+    open_search(browser)
+    for query, page in [("Replica::start", "Replica"), ("replica::status()", "Replica"), ("little_raft::Node::status", "Node"),
+                        ("little_raft::Replica", "Replica")]:
+        results = search(browser, query)
+        assert f"/reference/classlittle__raft_1_1{page}.html" in results[0], f"{query} leads to {results}"
 
 
 def check_search_for_flags(browser, screen):
@@ -328,7 +344,8 @@ def check_requests(browser):
 
 
 CHECKS = [check_diagrams, check_search, check_search_for_features, check_search_opens_the_reference_at_the_member,
-          check_search_prefers_the_guide, check_search_for_flags, check_code_and_flags_fit, check_tables_fit,
+          check_search_prefers_the_guide, check_search_for_other_spellings, check_search_puts_a_qualified_name_first,
+          check_search_for_flags, check_code_and_flags_fit, check_tables_fit,
           check_reference_and_playground, check_pages_lead_to_the_playground_and_the_reference,
           check_search_of_the_reference, check_reference_fits]
 

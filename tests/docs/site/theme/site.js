@@ -4,6 +4,8 @@
 // A flag stays one word, with the non-breaking hyphens that it has in the index.
 window.__search = {
   transform: query => {
+    // Other projects write these terms as two words, but the manual does not.
+    query = query.replace(/\b(pre[- ]vote|check[- ]quorum|read[- ]index)\b/gi, term => term.replace(/[- ]/, ''));
     const words = (query.match(/\B--[a-z][\w-]*|\w+/gi) || []).map(word => word.replace(/-/g, '\u2011'));
     if (words.length === 0) return '';
     // Repeating a word raises its weight. In a qualified name, the member matters more than its class, which many headings name.
