@@ -45,6 +45,14 @@ struct Explicit {
 struct Numbered {
     explicit Numbered(int) {}
 };
+struct Flagged {
+    const Numbered id;
+    int flags : 3;
+};
+const std::string nobody;
+struct RefersByDefault {
+    const std::string& name = nobody;
+};
 struct Branches {
     std::vector<Branches> below;
 };
@@ -91,8 +99,9 @@ TEST_CASE("a_result_that_points_elsewhere_is_found_at_any_depth") {
                      std::pair<int, const std::string&>, std::variant<int, const Seat*>,
                      std::expected<std::string_view, int>, Holds<std::vector<std::string_view>>,
                      Holds<const std::string&>, Holds<const char* [2]>, EncodesView>);
-    CHECK(all_borrow<Holds<const Numbered&>, Holds<Numbered&>, std::vector<bool>::reference>);
-    CHECK(none_borrows<Holds<const Numbered>, std::vector<bool>, std::bitset<8>, bool>);
+    CHECK(all_borrow<Holds<const Numbered&>, Holds<Numbered&>, RefersByDefault,
+                     std::vector<bool>::reference>);
+    CHECK(none_borrows<Holds<const Numbered>, Flagged, std::vector<bool>, std::bitset<8>, bool>);
     CHECK(none_borrows<void, Names, codec_tests::Everything, Branches, DerivedSeat, std::queue<int>,
                        std::shared_ptr<const Names>, std::unique_ptr<int>, Holds<const int>,
                        Holds<int[2]>, std::optional<int>, Holds<const Explicit>, Holds<int (*)()>>);

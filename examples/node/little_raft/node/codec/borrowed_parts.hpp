@@ -17,10 +17,10 @@ constexpr bool has_constant_addresses() {
 }
 
 /// Parts shows a reference member as a value, but its address is not a constant. Nor is that of a
-/// bit-field, which the other conditions exclude.
+/// bit-field, so the struct must also have the other two traits that a reference gives it.
 template <class T>
 concept HasReferenceMember = (codec::structure_of<T> == codec::Kind::plain_struct) &&
-                             !std::is_move_assignable_v<T> && !(requires { T{}; }) &&
+                             !std::is_move_assignable_v<T> && !std::is_standard_layout_v<T> &&
                              !detail::has_constant_addresses<T>();
 
 /// With libc++, even a const vector returns such a proxy.
