@@ -118,6 +118,20 @@ class MemberSnapshots {
     std::string fault_;
 };
 
+template <class M>
+concept HasOwnSnapshots = (requires { &M::create_snapshot; }) ||
+                          (requires { &M::set_snapshot; }) || detail::KeepsSnapshot<M>;
+
+/// With clang++, an assertion in the wrapper itself would cause misleading further errors.
+template <class M>
+struct OwnSnapshotsMistake {
+    void operator()() const {
+        static_assert(!HasOwnSnapshots<M>,
+                      "little_raft: a state machine whose SnapshotData is AllMembers must not have "
+                      "create_snapshot, set_snapshot or get_snapshot");
+    }
+};
+
 // g++ would warn of each parameter below that has the name of a member of M.
 #ifdef __GNUC__
 #pragma GCC diagnostic push
@@ -127,10 +141,8 @@ class MemberSnapshots {
 /// Makes M Snapshotting, whether or not the members of its cluster can change.
 template <SavesAllMembers M, class Result>
 class WithSnapshots<M, Result> : public M {
-    static_assert(!(requires { &M::create_snapshot; }) && !(requires { &M::set_snapshot; }) &&
-                      !detail::KeepsSnapshot<M>,
-                  "little_raft: a state machine whose SnapshotData is AllMembers must not have "
-                  "create_snapshot, set_snapshot or get_snapshot");
+    static_assert(detail::Verdict<
+                  std::conditional_t<HasOwnSnapshots<M>, OwnSnapshotsMistake<M>, Noop>>::explain());
     // The members below would hide M's private ones from the replica's check.
     static_assert(
         detail::Verdict<decltype(detail::access_mistake<M, detail::AnyCluster,

@@ -228,6 +228,8 @@ struct InSession : answering_detail::Snapshotted<M, session_detail::AnswerOf<M>>
 template <class M>
 class WithSessions : public session_detail::SnapshotType<InSession<M>> {
     using Wrapped = Sessions<InSession<M>>;
+    // This reports a mistake in M with a shorter backtrace than the aliases below.
+    static_assert(sizeof(Wrapped) > 0);
     using Answer = session_detail::AnswerOf<M>;
     using Data = detail::SnapshotDataOf<Wrapped>;
     static constexpr bool saves_all = answering_detail::SavesAllMembers<M>;

@@ -158,10 +158,11 @@ constexpr bool declares_unchanging_files() {
     return DeclaresUnchangingFiles<M>;
 }
 
+// With std::same_as, clang++ would accept a private alias.
 template <class M>
-concept IsOffLoop = std::same_as<typename M::NodeState, NodeStateOffLoop>;
+concept IsOffLoop = std::is_same_v<typename M::NodeState, NodeStateOffLoop>;
 template <class M>
-concept IsOnDisk = std::same_as<typename M::NodeState, NodeStateOnDisk>;
+concept IsOnDisk = std::is_same_v<typename M::NodeState, NodeStateOnDisk>;
 
 template <class M>
 concept SavesToStream = (IsOffLoop<M> || has_thread<M>()) &&

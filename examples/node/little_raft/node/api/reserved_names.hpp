@@ -22,9 +22,10 @@ struct WithReservedNames : std::conditional_t<std::is_final_v<M> || std::is_unio
     ~WithReservedNames();  // An implicit one would be an error if that of M is private and virtual.
 };
 
-/// The name of a class is also a member of that class.
+/// The name of a class is also a member of that class. After `typename`, clang++ would take it for
+/// the constructor.
 template <class M>
-concept IsCalledNodeState = std::is_base_of_v<typename M::NodeState, M>;
+concept IsCalledNodeState = std::is_base_of_v<struct M::NodeState, M>;
 
 #define LITTLE_RAFT_HAS_NAME(member) (!requires { &WithReservedNames<M>::member; })
 
