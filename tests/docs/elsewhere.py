@@ -7,7 +7,8 @@ SCRIPTS = ["tests/build/jobs.sh", "tests/docs/long_commands"]
 PROGRAMS = [
     "cmake -B .build/plain", "cmake --build .build/plain", "ctest --test-dir .build/plain", "cpack", "examples/kv/run",
     "tests/bench/node/idle", "tests/bench/node/large", "tests/bench/node/overload", "tests/bench/node/ratchet",
-    "tests/bench/node/service", "tests/bench/node/run", "tests/bench/ratchet", "tests/bench/node/adapters", "tests/run",
+    "tests/bench/node/service", "tests/bench/node/run", "tests/bench/ratchet", "tests/bench/node/adapters",
+    "tests/bench/node/blobs", "tests/run",
 ]
 LEFT_OUT = re.compile(rf"^({'|'.join(map(re.escape, PROGRAMS))})(?!\S)([^#\n]*).*\n?", re.MULTILINE)
 
