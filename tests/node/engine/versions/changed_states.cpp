@@ -110,6 +110,11 @@ struct Shops : LoopCluster {
         for (; times > 0; --times, ++ordered) REQUIRE(submit(id, GiftOrder{1}).kind == "done");
     }
     bool serves(std::uint64_t id) { return finish(id, {Call::read}, 10s).kind == "done"; }
+    const Ending& watch_locally(std::uint64_t id, std::function<bool()> holds) {
+        Call watch{Call::read_local};
+        watch.condition = std::make_unique<std::function<bool()>>(std::move(holds));
+        return ask(id, std::move(watch), 10s);
+    }
     void save(std::uint64_t id) { REQUIRE(finish(id, {Call::snapshot}).kind == "done"); }
     std::string fault_of(std::uint64_t id) {
         wait_until([&] { return (*this)[id].status().stopped; });
@@ -209,9 +214,7 @@ TEST_CASE("new_field_that_old_commands_change_is_refused_at_each_start") {
         const Index snapshot = shops[id].status().raft.snapshot.index;
         shops[id].options.snapshot_every = 1;
         const CountingShop& first = shops.run<CountingShop>(id);
-        Call watch{Call::read_local};
-        watch.condition = std::make_unique<std::function<bool()>>([&] { return first.events > 5; });
-        const Ending& watching = shops.ask(id, std::move(watch));
+        const Ending& watching = shops.watch_locally(id, [&] { return first.events > 5; });
         CHECK(!shops.serves(id));
         CHECK(contains(shops.fault_of(id), refused));
         CHECK(watching.kind == "not_done");
@@ -392,6 +395,73 @@ TEST_CASE("founders_and_newcomers_take_the_first_leaders_state") {
     for (const long stock :
          {long{first.stock}, long{second.stock}, third.left, long{newcomer.stock}})
         CHECK(stock == 9);
+}
+
+TEST_CASE_TEMPLATE("local_read_of_a_new_member_waits_for_the_first_state", Shop, SafeShop,
+                   NewShop<Counting::nothing, true>) {
+    Shops shops(1);
+    SUBCASE("it replays the log") {
+        shops[1].options.snapshot_every = 0;
+        shops.begin_with_old_program();
+    }
+    SUBCASE("it gets a snapshot") {
+        shops.begin_with_old_program();
+        shops.save(1);
+    }
+    shops.start_joining(2);
+    const Shop& shop = shops.run(2, Shop{.left = 40});
+    CHECK(shops.finish(2, {Call::read_local}, 1s).is("not_done", "not a member"));
+
+    const Ending& wrong = shops.watch_locally(2, [&] { return shop.left != 1000; });
+    const Ending& right = shops.watch_locally(2, [&] { return shop.left == 1000; });
+    REQUIRE(shops.finish(1, {.kind = Call::add, .member = learner(2)}).kind == "done");
+    shops.wait_for(right);
+    shops.wait_for(wrong);
+    CHECK(right.kind == "done");
+    CHECK(wrong.kind == "not_done");
+}
+
+TEST_CASE("local_read_of_a_founder_waits_for_the_first_state") {
+    Shops shops(2);
+    const OldShop& first = shops.run(1, OldShop{.stock = 10});
+    CHECK(shops.finish(1, {Call::read_local}, 1s).is("not_done", "waiting for all members"));
+
+    const OldShop& second = shops.run(2, OldShop{.stock = 20});
+    const Ending& read = shops.ask(1, {Call::read_local});
+    REQUIRE(shops.finish(2, {Call::read_local}).kind == "done");
+    shops.wait_for(read);
+    CHECK(read.kind == "done");
+    CHECK(first.stock == second.stock);
+}
+
+TEST_CASE("local_read_after_a_restart_needs_no_other_replica") {
+    Shops shops(2);
+    SUBCASE("the log has the first state") { shops.begin_with_old_program(); }
+    SUBCASE("version 0.8.0 has begun the cluster") { shops.begin_as_release_8(); }
+    SUBCASE("there is a snapshot") {
+        shops.begin_with_old_program();
+        shops.save(1);
+    }
+    shops.run_for(1s);
+    shops.kill(2);
+    shops.run<OldShop>(1);
+    CHECK(shops.finish(1, {Call::read_local}, 1s).kind == "done");
+}
+
+TEST_CASE("local_read_waits_for_a_first_state_of_a_later_version") {
+    Shops shops(2);
+    for (const std::uint64_t id : {1u, 2u}) {
+        shops.install<OldShop>(id);
+        shops[id].functions.version_min = shops[id].functions.version_max = 2;
+    }
+    shops.begin();
+    shops.run_for(1s);
+    shops.kill(2);
+    const VersionedShop& shop = shops.run(1, VersionedShop{.left = 1});
+    CHECK(shops.finish(1, {Call::read_local}, 1s).kind == "not_done");
+    shops.start(2);
+    REQUIRE(shops.finish(1, {Call::read_local}).kind == "done");
+    CHECK(shop.left == 1000);
 }
 
 TEST_CASE("other_initial_state_is_refused_if_the_log_has_only_digests") {

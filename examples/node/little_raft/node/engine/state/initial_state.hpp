@@ -63,6 +63,7 @@ class InitialState {
     void capture() {
         awaits_first_state_ = true;
         if (!has_fields()) return;
+        is_provisional_ = true;
         const auto require_small = [this](std::uint64_t size) {
             if (size > bytes_max_) throw std::length_error("the initial state is large");
         };
@@ -80,6 +81,7 @@ class InitialState {
     /// Called if the stored snapshot was loaded. `writer` is empty if its type is unknown.
     void start_from_snapshot(const DescribedType& writer) {
         stored_type_ = writer;
+        is_provisional_ = false;
         if (!writer.shape.empty()) require_previous_values(writer);
     }
 
@@ -93,8 +95,9 @@ class InitialState {
         stored_type_ = first->type;
         const bool is_readable = check(*first);
         require_previous_values(is_readable || !is_accepted() ? first->type : DescribedType{});
-        // A local read may come before the replay.
-        if (is_readable && first->version == functions_.version_min && first->bytes != own_bytes_) {
+        if (first->version != functions_.version_min) return;
+        is_provisional_ = false;  // A local read need not wait for the replay.
+        if (is_readable && first->bytes != own_bytes_) {
             executor_.call_from_job([&] { functions_.fields()->load_first_state(first->bytes); });
             own_bytes_ = first->bytes;
         }
@@ -102,6 +105,9 @@ class InitialState {
 
     /// The type of the stored state on which the replay begins. It is empty if it is unknown.
     const DescribedType& stored_type() const { return stored_type_; }
+    /// Whether the machine has only this program's initial values, which the cluster may never have
+    /// had.
+    bool is_provisional() const { return is_provisional_; }
 
     // ----- Entries and snapshots -----------------------------------------------------------------
 
@@ -136,6 +142,12 @@ class InitialState {
             });
     }
 
+    /// Called at the end of the cluster's first entry, which may describe no first state.
+    void on_beginning(bool has_first_state) {
+        is_provisional_ = false;
+        if (has_first_state) forget();
+    }
+
     /// Called for each record of programs. Throws as check() does.
     void on_record(const RecordPrograms& record) {
         if (!awaits_first_state_) return;
@@ -146,6 +158,7 @@ class InitialState {
     /// The state has come from a snapshot, or was compared with the cluster's first state.
     void forget() {
         awaits_first_state_ = false;
+        is_provisional_ = false;
         own_bytes_ = {};
         description_ = {};
     }
@@ -181,6 +194,7 @@ class InitialState {
     std::string own_bytes_;  // Empty if the state is too large, or cannot be encoded.
     SharedBytes description_;
     bool awaits_first_state_ = false;
+    bool is_provisional_ = false;
 };
 
 }  // namespace little_raft::node::detail
