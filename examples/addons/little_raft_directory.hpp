@@ -45,6 +45,7 @@ inline std::string_view lasting(std::string text) {
 /// the log.
 class Directory {
  public:
+    /// Throws if the directory cannot be created, opened or locked.
     explicit Directory(std::filesystem::path path) : path_(std::move(path)) {
         std::filesystem::create_directories(path_);
         directory_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -58,6 +59,7 @@ class Directory {
         reserve_descriptors();
     }
     Directory(const Directory&) = delete;
+    /// Closes the files without syncing them, and releases the lock.
     ~Directory() {
         for (const auto& file : files_) close(file.second);
         for (int spare : spares_) ::close(spare);
@@ -81,6 +83,7 @@ class Directory {
         bytes.resize(bytes.size() - (std::min)(bytes.size(), file->zeros));
         return bytes;
     }
+    /// Creates the file if it is missing. The next sync reports an error.
     void append(const std::string& name, std::string_view bytes) {
         if (bytes.empty()) return;
         change("cannot write ", name, [&](File& file) {
@@ -108,6 +111,7 @@ class Directory {
             return n >= 0 || errno == ENOSPC || errno == EDQUOT;  // The append may still fit.
         });
     }
+    /// Cuts the file to `size` bytes. The next sync reports an error.
     void truncate(const std::string& name, std::size_t size) {
         change("cannot truncate ", name, [&](File& file) {
             if (::ftruncate(file.descriptor, static_cast<off_t>(size)) != 0) return false;
@@ -115,6 +119,7 @@ class Directory {
             return true;
         });
     }
+    /// Replaces `to` atomically. That is durable after sync_directory(), which reports an error.
     void rename(const std::string& from, const std::string& to) {
         std::lock_guard lock(mutex_);
         if (!failure_ && ::renameat(directory_, from.c_str(), directory_, to.c_str()) != 0)
@@ -122,10 +127,12 @@ class Directory {
         close(from);
         close(to);
     }
+    /// Makes the file's content durable. Returns false if this or any earlier change has failed.
     bool sync(const std::string& name) {
         return change("cannot sync ", name,
                       [](const File& file) { return make_data_durable(file.descriptor); });
     }
+    /// Makes new and renamed files durable. Returns false if this or any earlier change has failed.
     bool sync_directory() {
         std::lock_guard lock(mutex_);
         if (!failure_ && !make_durable(directory_)) fail("cannot sync ");

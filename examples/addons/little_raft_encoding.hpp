@@ -172,12 +172,14 @@ void write_parts(Sink& sink, const X& value) {
 
 /// Appends values to `bytes`.
 struct Writer {
-    std::string bytes = {};
+    std::string bytes = {};  ///< The encoding of all values so far.
 
+    /// Appends the values in order.
     void operator()(const auto&... values) { (write(values), ...); }
     /// Lists a member without encoding it. A decoded value has that member's default.
     static encoding_detail::Omitted& omit(const auto&) { return encoding_detail::omitted; }
 
+    /// Appends one value.
     template <class X>
     void write(const X& value) {
         if constexpr (encoding_detail::Number<X> || encoding_detail::is_packed<X>())
@@ -187,6 +189,7 @@ struct Writer {
         else
             encoding_detail::write_parts(*this, value);
     }
+    /// Appends the memory of `count` items, without their number.
     void write_packed(const auto* items, std::size_t count) {
         bytes.append(reinterpret_cast<const char*>(items), count * sizeof(*items));
     }
@@ -215,14 +218,16 @@ struct Writer {
 /// Takes values from the front of `bytes`. When `good` is false, something was missing or wrong,
 /// and the values are meaningless.
 struct Reader {
-    std::string_view bytes;
-    bool good = true;
+    std::string_view bytes;          ///< The input that has not been read yet.
+    bool good = true;                ///< False once a value could not be decoded.
     bool has_short_lengths = false;  ///< Before 0.8.0, 32-bit hosts wrote lengths as 32 bits.
 
+    /// Reads the values in order.
     void operator()(auto&... values) { (read(values), ...); }
     /// See Writer::omit.
     static encoding_detail::Omitted& omit(const auto&) { return encoding_detail::omitted; }
 
+    /// Reads one value.
     template <class X>
     void read(X& value) {
         static_assert(!std::is_const_v<X>,
@@ -353,6 +358,7 @@ struct Reader {
     }
 };
 
+/// Returns the bytes from which decode() restores the value.
 template <class X>
 std::string encode(const X& value) {
     Writer writer;
@@ -387,7 +393,9 @@ std::optional<X> decode(std::string_view bytes) {
 /// How the node's Transport and DiskStorage reach this encoding.
 template <class X>
 struct RaftFieldsCodec {
+    /// Calls little_raft::encode().
     static std::string encode(const X& value) { return little_raft::encode(value); }
+    /// Calls little_raft::decode().
     static std::optional<X> decode(std::string_view bytes) { return little_raft::decode<X>(bytes); }
 };
 

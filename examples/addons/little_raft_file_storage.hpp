@@ -154,6 +154,8 @@ class FileStorage {
             throw write_error(disk, "cannot replace the voters");
     }
 
+    /// Reads the log, and drops a torn end. Throws if the log is missing or damaged, or if `T`
+    /// cannot read what it holds. The disk must outlive the storage.
     explicit FileStorage(Disk& disk) : disk_(&disk) {
         const std::string log = disk_->read("log");
         if (log.empty())
@@ -208,6 +210,7 @@ class FileStorage {
         return refusal_ || works_ ? refusal_ : first_failure_of(*disk_);
     }
 
+    /// Returns the stored term, vote and log; see Storage.
     StoredState<T, Config> load() {
         if (unchanged_) return *std::exchange(unchanged_, std::nullopt);
         StoredState<T, Config> state{vote_.term, vote_.voted_for, last_included_, {}};
@@ -220,11 +223,13 @@ class FileStorage {
         return state;
     }
 
+    /// Queues the term and the vote for the next sync().
     void save_vote(Term term, std::optional<ReplicaId> voted_for) {
         vote_ = {term, voted_for};
         queue([&] { file_storage_detail::add_draft(drafts_, vote_tag, vote_); });
     }
 
+    /// Queues entries for the next sync(). They replace all entries from index `first` on.
     void append(Index first, const std::vector<Entry<T, Config>>& log) {
         queue([&] {
             entries_.keep_first(static_cast<std::size_t>(first - last_included_.index - 1));
@@ -233,18 +238,22 @@ class FileStorage {
         });
     }
 
+    /// Reads the snapshot of a state machine that leaves saving it to the storage, if there is one.
     template <class D>
     void load_raft_snapshot(std::optional<Snapshot<D, Config>>& snapshot) {
         auto found = file_storage_detail::read_value<Snapshot<D, Config>>(*disk_, "log.snapshot");
         check_layout<D>("log.snapshot", found.has_value());
         snapshot = std::move(found);
     }
+    /// Queues that snapshot for the next sync().
     template <class D>
     void save_raft_snapshot(const Snapshot<D, Config>& snapshot) {
         snapshot_.bytes.clear();
         guard([&] { file_storage_detail::add_draft(snapshot_, snapshot); });
     }
 
+    /// Drops the entries up to `last`, or all if the log does not have that entry. The next sync()
+    /// rewrites the log.
     void compact(LogPosition last) {
         const std::uint64_t count = last.index - last_included_.index;
         const bool held = count > 0 && count <= entries_.size() &&
@@ -255,6 +264,7 @@ class FileStorage {
         needs_rewrite_ = true;
     }
 
+    /// Makes all queued changes durable. After a failure, it always returns false.
     bool sync() {
         guard([&] { write_and_sync(); });
         return works_;
