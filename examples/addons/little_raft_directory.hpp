@@ -83,7 +83,7 @@ class Directory {
         bytes.resize(bytes.size() - (std::min)(bytes.size(), file->zeros));
         return bytes;
     }
-    /// Creates the file if it is missing. The next sync reports an error.
+    /// Adds bytes to the end of the file, which need not exist. The next sync reports any error.
     void append(const std::string& name, std::string_view bytes) {
         if (bytes.empty()) return;
         change("cannot write ", name, [&](File& file) {
@@ -111,7 +111,7 @@ class Directory {
             return n >= 0 || errno == ENOSPC || errno == EDQUOT;  // The append may still fit.
         });
     }
-    /// Cuts the file to `size` bytes. The next sync reports an error.
+    /// Cuts the file to `size` bytes. The next sync reports any error.
     void truncate(const std::string& name, std::size_t size) {
         change("cannot truncate ", name, [&](File& file) {
             if (::ftruncate(file.descriptor, static_cast<off_t>(size)) != 0) return false;
@@ -119,7 +119,7 @@ class Directory {
             return true;
         });
     }
-    /// Replaces `to` atomically. That is durable after sync_directory(), which reports an error.
+    /// Replaces `to` atomically. That is durable after sync_directory(), which reports any error.
     void rename(const std::string& from, const std::string& to) {
         std::lock_guard lock(mutex_);
         if (!failure_ && ::renameat(directory_, from.c_str(), directory_, to.c_str()) != 0)

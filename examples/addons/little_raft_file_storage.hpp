@@ -154,8 +154,8 @@ class FileStorage {
             throw write_error(disk, "cannot replace the voters");
     }
 
-    /// Reads the log, and drops a torn end. Throws if the log is missing or damaged, or if `T`
-    /// cannot read what it holds. The disk must outlive the storage.
+    /// Reads the log, and drops a torn end. Throws if the log is missing, damaged or cannot be
+    /// synced, or if `T` cannot read what it holds. The disk must outlive the storage.
     explicit FileStorage(Disk& disk) : disk_(&disk) {
         const std::string log = disk_->read("log");
         if (log.empty())

@@ -87,8 +87,10 @@ TEST_CASE("call_forms_without_a_timeout_take_that_of_their_kind") {
 }
 
 TEST_CASE("call_forms_of_reads_need_a_majority_unless_they_are_local") {
-    const Scratch scratch;
-    Node<Length> alone(without_a_majority(scratch, 1ms, 1ms));
+    NodeTestCluster<Length> nodes(
+        cluster_of(2, [](std::size_t, NodeOptions& options) { options.timeout = 1ms; }));
+    nodes.kill(1);
+    Node<Length>& alone = nodes[0];
     const auto sum = &Length::sum;
     bool (*const always)(const Length&) = [](const Length&) { return true; };
     CHECK(error_of(alone.read(sum, {})) == NodeError::not_done);

@@ -111,8 +111,15 @@ def test_overload_is_shown_and_admin_works(c):
 
 
 def test_overloaded_replica_becomes_ready(c):
+    # Local reads can overload only a replica that has the cluster's initial state.
+    for i in 1, 2:
+        start(c, i, c.members([1, 2]))
+    c[1].insist("append word")
+    for i in 2, 1:
+        c[i].stop()
     start(c, 1, c.members([1, 2])).ask("status")
     flood(c, "reads")
+    assert get(c, 1, "/ready")[0] == 503
     start(c, 2, c.members([1, 2]))
     wait_until(lambda: get(c, 1, "/ready")[0] == 200, "it is ready")
 

@@ -121,13 +121,14 @@ struct Shops : LoopCluster {
         return (*this)[id].status().fault;
     }
 
-    /// Version 0.8.0 has put no first state into the log.
+    /// As a leader, such a program puts no first state into the log, just like version 0.8.0.
+    void install_with_own_save(std::uint64_t id) {
+        install<OldShop>(id);
+        MachineFunctions& functions = (*this)[id].functions;
+        functions.state = StreamCalls(*functions.stream());
+    }
     void begin_as_release_8() {
-        for (std::uint64_t id = 1; id <= count; ++id) {
-            install<OldShop>(id);
-            MachineFunctions& functions = (*this)[id].functions;
-            functions.state = StreamCalls(*functions.stream());
-        }
+        for (std::uint64_t id = 1; id <= count; ++id) install_with_own_save(id);
         begin();
     }
 
@@ -434,10 +435,60 @@ TEST_CASE("local_read_of_a_founder_waits_for_the_first_state") {
     CHECK(first.stock == second.stock);
 }
 
+TEST_CASE("local_read_waits_for_the_digests_if_the_log_has_no_first_state") {
+    Shops shops(2);
+    shops.install_with_own_save(1);
+    shops.start(1);
+    const OldShop& shop = shops.run(2, OldShop{.stock = 5});
+    const Ending& wrong = shops.watch_locally(2, [&] { return shop.stock != 1000; });
+    shops.wait_for(wrong);
+    CHECK(wrong.kind == "not_done");
+    CHECK(contains(shops.fault_of(2), "initial value of the field stock"));
+}
+
+TEST_CASE("local_read_does_not_see_a_snapshot_from_before_the_first_state") {
+    Shops shops(2);
+    shops.run<OldShop>(1);
+    const OldShop& founder = shops.run(2, OldShop{.stock = 1});
+    shops.wait_until([&] { return shops[2].status().raft.last_log_index >= Index{1}; });
+    shops.save(2);
+    REQUIRE(shops[2].status().raft.snapshot.index == Index{1});
+    shops.wait_until([&] { return founder.stock == 1000; });
+    shops.kill(1);
+    const OldShop& restarted = shops.run(2, OldShop{.stock = 1});
+    CHECK(shops.finish(2, {Call::read_local}, 1s).kind == "not_done");
+    shops.start(1);
+    REQUIRE(shops.finish(2, {Call::read_local}).kind == "done");
+    CHECK(restarted.stock == 1000);
+}
+
+TEST_CASE("local_read_that_waits_for_the_first_state_does_not_delay_a_stop") {
+    Shops shops(1);
+    shops.begin_with_old_program();
+    shops.start_joining(2);
+    shops.run<OldShop>(2);
+    const Ending& read = shops.ask(2, {Call::read_local});
+    shops.run_for(1s);
+    shops.ask(2, {Call::stop});
+    CHECK(shops.wait_until([&] { return shops[2].status().stopped; }) < 100ms);
+    CHECK(read.is("not_done", "stopping"));
+}
+
+TEST_CASE("local_read_does_not_wait_if_the_machine_has_its_own_save") {
+    Shops shops(2);
+    shops.install_with_own_save(1);
+    shops.start(1);
+    CHECK(shops.finish(1, {Call::read_local}, 1s).kind == "done");
+}
+
 TEST_CASE("local_read_after_a_restart_needs_no_other_replica") {
     Shops shops(2);
     SUBCASE("the log has the first state") { shops.begin_with_old_program(); }
     SUBCASE("version 0.8.0 has begun the cluster") { shops.begin_as_release_8(); }
+    SUBCASE("the state is large") {
+        shops.tuning.batch_bytes = 1;
+        shops.begin_with_old_program();
+    }
     SUBCASE("there is a snapshot") {
         shops.begin_with_old_program();
         shops.save(1);

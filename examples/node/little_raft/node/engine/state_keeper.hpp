@@ -58,6 +58,11 @@ class StateKeeper {
                !files_.is_in_doubt() && !replay_check_.is_in_doubt();
     }
 
+    /// Whether reads must wait, because the state may be one that the cluster never had.
+    bool is_unconfirmed() const {
+        return replay_check_.is_in_doubt() || state_.initial().is_provisional();
+    }
+
     /// Called before each poll. Returns true if the save of a snapshot has come further.
     bool advance() {
         attempt([this] {

@@ -81,7 +81,6 @@ class InitialState {
     /// Called if the stored snapshot was loaded. `writer` is empty if its type is unknown.
     void start_from_snapshot(const DescribedType& writer) {
         stored_type_ = writer;
-        is_provisional_ = false;
         if (!writer.shape.empty()) require_previous_values(writer);
     }
 
@@ -106,7 +105,7 @@ class InitialState {
     /// The type of the stored state on which the replay begins. It is empty if it is unknown.
     const DescribedType& stored_type() const { return stored_type_; }
     /// Whether the machine has only this program's initial values, which the cluster may never have
-    /// had.
+    /// had. No read may see those.
     bool is_provisional() const { return is_provisional_; }
 
     // ----- Entries and snapshots -----------------------------------------------------------------
@@ -140,12 +139,6 @@ class InitialState {
             executor_.change([this, bytes = std::move(first.bytes)] {
                 functions_.fields()->load_first_state(bytes);
             });
-    }
-
-    /// Called at the end of the cluster's first entry, which may describe no first state.
-    void on_beginning(bool has_first_state) {
-        is_provisional_ = false;
-        if (has_first_state) forget();
     }
 
     /// Called for each record of programs. Throws as check() does.
