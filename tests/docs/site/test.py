@@ -69,7 +69,16 @@ def check_links():
 
 
 def wait_for(browser, expression):
-    return wait_until(lambda: browser.evaluate(expression), f"{expression} on {browser.evaluate('location.href')}")
+    def try_to_evaluate(code):
+        """Returns None if the browser leaves the page during the call, as it may after a click."""
+        try:
+            return browser.evaluate(code)
+        except AssertionError as error:
+            if "Inspected target navigated" not in str(error):
+                raise
+            return None
+
+    return wait_until(lambda: try_to_evaluate(expression), f"{expression} on {try_to_evaluate('location.href')}")
 
 
 def visit(browser, location):
