@@ -245,7 +245,7 @@ class FileStorage {
         check_layout<D>("log.snapshot", found.has_value());
         snapshot = std::move(found);
     }
-    /// Queues that snapshot for the next sync().
+    /// Queues the state machine's snapshot for the next sync().
     template <class D>
     void save_raft_snapshot(const Snapshot<D, Config>& snapshot) {
         snapshot_.bytes.clear();
